@@ -38,7 +38,8 @@ import picocli.CommandLine.Parameters;
         footer = {
             "",
             "Systems: millrace, millrace-unflushed (flush.policy=os), kafka (default flush), kafka-flushed"
-                    + " (flush.messages=1), nats (if nats-server is installed).",
+                    + " (flush.messages=1), nats (if nats-server is installed), nats-flushed (sync_interval: always; from"
+                    + " nats-server 2.10 on).",
             "Cells of 'writes': 1KiB-1p, 1KiB-12p, 100B-1p, 100B-12p (throughput), latency (1,000 records/s), batch (one at a"
                     + " time or all at once).",
             "Cells of 'reads': read-1p, read-12p (all of a topic, warm and cold), fan-out (20 consumers), delivery (1,000"
@@ -108,7 +109,7 @@ final class BenchMain implements Callable<Integer> {
     @Option(names = "--quick", description = "One run, 5 s each, little warm-up: whether it works, not how fast it is.")
     private boolean quick;
 
-    @Option(names = "--base-port", paramLabel = "N", description = "Servers take ports N to N+29. Default: 9692.")
+    @Option(names = "--base-port", paramLabel = "N", description = "Servers take ports N to N+39. Default: 9692.")
     private int basePort = 9_692;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -228,7 +229,8 @@ final class BenchMain implements Callable<Integer> {
         return switch (kind) {
             case MILLRACE -> new MillraceServers(home, its, basePort);
             case KAFKA -> new KafkaServers(kafkaVersion, home, its, basePort + Servers.PORTS);
-            case NATS -> new NatsServers(its, basePort + 2 * Servers.PORTS);
+            case NATS -> new NatsServers(false, its, basePort + 2 * Servers.PORTS);
+            case NATS_FLUSHED -> new NatsServers(true, its, basePort + 3 * Servers.PORTS);
         };
     }
 

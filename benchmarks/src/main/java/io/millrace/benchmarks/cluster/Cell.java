@@ -70,7 +70,7 @@ enum Cell {
 
         /** JetStream has neither partitions nor groups that share them out. */
         boolean isFor(PeerSystem system) {
-            return this != REBALANCE || system != PeerSystem.NATS;
+            return this != REBALANCE || (system != PeerSystem.NATS && system != PeerSystem.NATS_FLUSHED);
         }
 
         boolean isPaced() {

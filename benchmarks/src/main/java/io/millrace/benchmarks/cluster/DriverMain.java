@@ -44,7 +44,7 @@ final class DriverMain {
             case MILLRACE_UNFLUSHED -> new MillraceLoad(bootstrap, false);
             case KAFKA -> new KafkaLoad(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoad(bootstrap, true);
-            case NATS -> new NatsLoad(bootstrap);
+            case NATS, NATS_FLUSHED -> new NatsLoad(bootstrap);
         };
     }
 }

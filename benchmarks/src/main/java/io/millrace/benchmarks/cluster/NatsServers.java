@@ -1,6 +1,7 @@
 package io.millrace.benchmarks.cluster;
 
 import java.io.File;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -9,20 +10,33 @@ import java.util.stream.Stream;
 
 /** {@code nats-server}, as it is installed here, with JetStream. */
 final class NatsServers implements Servers {
+    private final boolean flushed;
     private final Path directory;
     private final int basePort;
     private final Processes processes = new Processes();
 
-    NatsServers(Path directory, int basePort) {
+    /** @param flushed whether each record is forced to disk; from 2.10 on */
+    NatsServers(boolean flushed, Path directory, int basePort) {
+        this.flushed = flushed;
         this.directory = directory;
         this.basePort = basePort;
     }
 
     @Override
     public Optional<String> problem() {
-        return program().isPresent()
-                ? Optional.empty()
-                : Optional.of("there is no nats-server on the path (Debian has a package of that name)");
+        Optional<Path> program = program();
+        if (program.isEmpty()) {
+            return Optional.of("there is no nats-server on the path (Debian has a package of that name)");
+        }
+        try {
+            Path settings = written(1);
+            Processes.run(
+                    new ProcessBuilder(program.get().toString(), "-t", "-c", settings.toString()),
+                    directory.resolve("settings.out"));
+            return Optional.empty();
+        } catch (IOException e) {
+            return Optional.of("it refuses its settings: " + e.getMessage());
+        }
     }
 
     /** Also where Debian puts it, which is not on every user's path. */
@@ -37,27 +51,32 @@ final class NatsServers implements Servers {
 
     @Override
     public void start() throws Exception {
-        Files.createDirectories(directory);
         for (int id = 1; id <= COUNT; id++) {
-            Path settings = directory.resolve("server-" + id + ".conf");
-            Files.writeString(settings, settings(id));
             processes.start(
-                    new ProcessBuilder(program().orElseThrow().toString(), "-c", settings.toString()),
+                    new ProcessBuilder(
+                            program().orElseThrow().toString(),
+                            "-c",
+                            written(id).toString()),
                     directory.resolve("server-" + id + ".out"));
         }
+    }
+
+    private Path written(int id) throws IOException {
+        return Files.writeString(directory.resolve("server-" + id + ".conf"), settings(id));
     }
 
     private String settings(int id) {
         return """
                 server_name: server-%d
                 listen: "127.0.0.1:%d"
-                jetstream { store_dir: "%s" }
+                jetstream { store_dir: "%s"%s }
                 cluster { name: bench, listen: "127.0.0.1:%d", routes: [%s] }
                 """
                 .formatted(
                         id,
                         basePort + id - 1,
                         directory.resolve("data-" + id),
+                        flushed ? ", sync_interval: always" : "",
                         basePort + COUNT + id - 1,
                         Processes.addresses(basePort + COUNT, "nats://"));
     }
@@ -79,7 +98,7 @@ final class NatsServers implements Servers {
             return "NATS, "
                     + new String(process.getInputStream().readAllBytes(), java.nio.charset.StandardCharsets.UTF_8)
                             .trim();
-        } catch (java.io.IOException e) {
+        } catch (IOException e) {
             return "NATS";
         }
     }

@@ -9,13 +9,18 @@ enum PeerSystem {
             "the same with flush.policy=os: the operating system writes to disk when it likes"),
     KAFKA("kafka", ServersKind.KAFKA, "acks=all, idempotent; the operating system writes to disk when it likes"),
     KAFKA_FLUSHED("kafka-flushed", ServersKind.KAFKA, "the same with flush.messages=1: fsync after each append"),
-    NATS("nats", ServersKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes");
+    NATS("nats", ServersKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes"),
+    NATS_FLUSHED(
+            "nats-flushed",
+            ServersKind.NATS_FLUSHED,
+            "the same with sync_interval: always: fsync after each write");
 
     /** Which processes serve it: two systems may be two ways to use the same servers. */
     enum ServersKind {
         MILLRACE,
         KAFKA,
-        NATS
+        NATS,
+        NATS_FLUSHED
     }
 
     final String label;
@@ -30,7 +35,7 @@ enum PeerSystem {
 
     /** With the flushing that its makers chose. */
     boolean isDefault() {
-        return this != MILLRACE_UNFLUSHED && this != KAFKA_FLUSHED;
+        return this != MILLRACE_UNFLUSHED && this != KAFKA_FLUSHED && this != NATS_FLUSHED;
     }
 
     @Override
