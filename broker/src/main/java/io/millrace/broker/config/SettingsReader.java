@@ -37,6 +37,8 @@ final class SettingsReader {
 
     private static final Duration RETENTION_MAX = Duration.ofDays(100 * 365);
     private static final int BROKER_ID_MAX = 1_000_000;
+    /** To be listened on, not to be connected to. */
+    private static final Set<String> EVERY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
     /** Then a broker counts as not reporting: some are late. */
     private static final int REPORTS_MISSED_MAX = 4;
 
@@ -206,6 +208,11 @@ final class SettingsReader {
                 "is empty, so broker " + brokerId
                         + " would be a cluster of its own, but it is not among the metadata-voters " + voters);
         HostPort address = hostPort("cluster");
+        check(
+                !EVERY_ADDRESS.contains(address.host()),
+                "cluster.host",
+                "is " + address.host()
+                        + ", which no other broker can connect to: put that into millrace.cluster.bind-host, and name this machine here");
         String bindHost = string("cluster.bind-host");
         int bindPort = intBetween("cluster.bind-port", 0, 65_535);
         HostPort bind =
@@ -248,8 +255,14 @@ final class SettingsReader {
     }
 
     private HostPort advertised(String section, HostPort address) {
-        String host = string(section + ".advertised-host");
-        return new HostPort(host.isEmpty() ? address.host() : host, address.port());
+        String given = string(section + ".advertised-host");
+        String host = given.isEmpty() ? address.host() : given;
+        check(
+                !EVERY_ADDRESS.contains(host),
+                section + (given.isEmpty() ? ".host" : ".advertised-host"),
+                "is " + host + ", which nobody else can connect to: name this machine in millrace." + section
+                        + ".advertised-host");
+        return new HostPort(host, address.port());
     }
 
     private BrokerSettings.FrontDoor frontDoor(int requestBytesMax) {

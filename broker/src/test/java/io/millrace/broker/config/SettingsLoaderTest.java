@@ -85,6 +85,20 @@ class SettingsLoaderTest {
         assertThat(settings.akka().getString("akka.management.http.hostname")).isEqualTo("here");
     }
 
+    @ParameterizedTest
+    @CsvSource({
+        "client.host, 0.0.0.0, client.advertised-host",
+        "http.host, ::, http.advertised-host",
+        "http.advertised-host, 0.0.0.0, http.advertised-host",
+        "cluster.host, 0.0.0.0, cluster.bind-host"
+    })
+    void anAddressThatNobodyCanConnectToIsNotToldToOthers(String key, String value, String whatToSet) {
+        assertThat(problems(Optional.empty(), Map.of(), Map.of("millrace." + key, value)))
+                .singleElement()
+                .asString()
+                .contains("millrace." + key, value, "connect to", "millrace." + whatToSet);
+    }
+
     @Test
     void aBrokerHasARackOnlyIfItsOperatorSaysSo() {
         assertThat(load(Map.of()).rack()).isEmpty();

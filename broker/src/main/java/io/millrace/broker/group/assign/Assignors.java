@@ -72,7 +72,8 @@ public final class Assignors {
             LOG.error(
                     "Assignor {} gives some partition to nobody, to two, or to one that does not read it",
                     assignor.name());
-        } catch (RuntimeException e) {
+        } catch (RuntimeException | LinkageError | StackOverflowError e) {
+            // Such errors would end this broker, and then the group's next coordinator.
             LOG.error("Assignor {} failed", assignor.name(), e);
         }
         return Optional.empty();
