@@ -523,7 +523,7 @@ public final class Admin {
     }
 
     private static int millis(Duration wait) {
-        return (int) Math.min(Integer.MAX_VALUE, wait.toMillis());
+        return (int) Math.min(Integer.MAX_VALUE, Durations.bounded(wait).toMillis());
     }
 
     private static List<PartitionReplicas> assignment(List<List<Integer>> partitions) {

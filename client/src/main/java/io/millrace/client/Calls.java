@@ -135,8 +135,16 @@ final class Calls implements AutoCloseable {
         };
     }
 
-    /** Starts the call; the future fails with a {@link MillraceException} that speaks for all attempts. */
+    /** Starts the call; the future, and never this, fails with a {@link MillraceException} that speaks for all attempts. */
     <Q, S> CompletableFuture<Reply<S>> call(Request<Q, S> request) {
+        try {
+            return begin(request);
+        } catch (RuntimeException | Error e) { // want of memory
+            return CompletableFuture.failedFuture(Futures.failure(e).forNothingSent());
+        }
+    }
+
+    private <Q, S> CompletableFuture<Reply<S>> begin(Request<Q, S> request) {
         Attempts<Q, S> attempts = new Attempts<>(request);
         pending.put(attempts, attempts::abandon);
         Futures.then(attempts.result, reply -> pending.remove(attempts), failure -> pending.remove(attempts));
@@ -235,19 +243,31 @@ final class Calls implements AutoCloseable {
         }
 
         void next() {
-            if (result.isDone() || !begin()) {
-                return;
+            if (!result.isDone() && begin()) {
+                orFail(this::attempt);
             }
+        }
+
+        /** Nobody else would end the call. */
+        private void orFail(Runnable step) {
+            try {
+                step.run();
+            } catch (RuntimeException | Error e) { // want of memory
+                result.completeExceptionally(Futures.failure(e));
+            }
+        }
+
+        private void attempt() {
             Duration timeout = attemptTimeout();
             HostPort address = choose();
             lastAsked = address;
             Futures.then(
                     exchangeWith(address, timeout),
-                    message -> {
+                    message -> orFail(() -> {
                         noteLeader(message);
                         result.complete(new Reply<>(message, failures, anyOutcomeUnknown));
-                    },
-                    failure -> failed(address, failure));
+                    }),
+                    failure -> orFail(() -> failed(address, failure)));
         }
 
         private synchronized boolean begin() {

@@ -17,6 +17,9 @@ record ClientSettings(
         if (bootstrap.isEmpty()) {
             throw new IllegalArgumentException("the client needs the address of at least one broker");
         }
+        timeout = Durations.bounded(timeout);
+        attemptTimeout = Durations.bounded(attemptTimeout);
+        firstContactTimeout = Durations.bounded(firstContactTimeout);
         requirePositive("timeout", timeout);
         requirePositive("attemptTimeout", attemptTimeout);
     }

@@ -339,7 +339,7 @@ public final class Consumer implements AutoCloseable {
      *     seeks, or assigns other partitions; the topic and partition are in its metadata. CLOSED and INTERRUPTED
      */
     public List<ConsumerRecord> poll(Duration timeout) {
-        long deadlineNanos = System.nanoTime() + timeout.toNanos();
+        long deadlineNanos = System.nanoTime() + Durations.bounded(timeout).toNanos();
         begin();
         try {
             // What was given before is handled: the application is done with it.
@@ -351,6 +351,7 @@ public final class Consumer implements AutoCloseable {
                     group.polled(); // also while this waits for hours
                 }
                 takeUp();
+                throwNewFailure();
                 List<ConsumerRecord> records = takeSome();
                 if (!records.isEmpty()) {
                     return records;
@@ -518,6 +519,16 @@ public final class Consumer implements AutoCloseable {
             Collections.rotate(all, -Math.floorMod(turn++, all.size()));
         }
         return all;
+    }
+
+    /** Once, also if others have records all the time. */
+    private void throwNewFailure() {
+        for (PartitionFeed feed : feeds.values()) {
+            MillraceException failure = feed.takeNewFailure();
+            if (failure != null) {
+                throw failure.rethrown();
+            }
+        }
     }
 
     private void throwFailure() {

@@ -32,6 +32,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -53,6 +54,10 @@ final class GroupMember {
     record Beginning(Owned owned, OptionalLong committed) {}
 
     private static final Duration HEARTBEAT_FIRST = Duration.ofSeconds(3);
+    /** Partitions in a request; the longest names of topics make half a MiB of them. */
+    private static final int COMMITTED_AT_ONCE_MAX = 2_000;
+    /** The part of a session for which a heartbeat is waited for when its answer is due: there must be time to ask another broker. */
+    private static final int SESSION_PARTS = 6;
 
     private final GroupSettings settings;
     private final ClientSettings clientSettings;
@@ -232,6 +237,7 @@ final class GroupMember {
         long sentNanos = timers.nanoTime();
         CompletableFuture<Boolean> ended = new CompletableFuture<>();
         Duration wait;
+        Duration lateness;
         synchronized (this) {
             member = membership;
             Subscription what = subscription;
@@ -267,15 +273,44 @@ final class GroupMember {
                 subscriptionIsNew = member.epoch() == 0;
             }
             request = builder.build();
+            Duration part = sessionTimeout.dividedBy(SESSION_PARTS);
+            lateness = member.epoch() == 0 || part.compareTo(clientSettings.attemptTimeout()) > 0
+                    ? clientSettings.attemptTimeout()
+                    : part;
             if (member.epoch() == 0) {
                 joining = CompletableFuture.allOf(joining, ended);
             }
         }
         Futures.then(
-                call(GroupServiceGrpc.getHeartbeatMethod(), request, wait)
-                        .whenComplete((answer, thrown) -> ended.complete(true)),
+                beat(request, wait, lateness).whenComplete((answer, thrown) -> ended.complete(true)),
                 answer -> answered(mine, member, answer, sentNanos),
                 trouble -> troubled(mine, member, trouble));
+    }
+
+    /**
+     * If the broker that was asked is silent, another is, and that one is to answer at once: the session goes on meanwhile.
+     *
+     * @param wait for which the answer may be held back
+     * @param lateness for which it is waited for after that
+     */
+    private CompletableFuture<HeartbeatResponse> beat(HeartbeatRequest request, Duration wait, Duration lateness) {
+        AtomicBoolean repeated = new AtomicBoolean();
+        return calls.call(new Calls.Request<HeartbeatRequest, HeartbeatResponse>(
+                        (connections, address, message, limit) -> connections.call(
+                                address,
+                                GroupServiceGrpc.getHeartbeatMethod(),
+                                repeated.getAndSet(true)
+                                        ? message.toBuilder()
+                                                .setMaxWaitMillis(0)
+                                                .build()
+                                        : message,
+                                limit),
+                        request,
+                        Calls.Route.AnyBroker.ANY,
+                        true,
+                        wait.plus(lateness),
+                        wait.plus(clientSettings.timeout())))
+                .thenApply(Reply::message);
     }
 
     private Membership membershipOf(Subscription what) {
@@ -425,6 +460,9 @@ final class GroupMember {
 
     /** What the group has committed for these; those for which it has nothing are missing. */
     CompletableFuture<Map<TopicPartition, Long>> committed(Collection<TopicPartition> partitions) {
+        if (partitions.isEmpty()) { // which would ask for all that the group has committed
+            return CompletableFuture.completedFuture(Map.of());
+        }
         FetchOffsetsRequest request = FetchOffsetsRequest.newBuilder()
                 .setGroup(settings.group())
                 .addAllPartitions(byTopic(partitions.stream()
@@ -445,13 +483,12 @@ final class GroupMember {
      * Succeeds with true; fails with the first refusal, if any partition was refused and that will not pass.
      *
      * @param mayGoBack whether an offset that is lower than the one committed before counts
+     * @param persists whether it is tried again while a partition has no leader
      */
-    CompletableFuture<Boolean> commit(Map<TopicPartition, Long> handled, boolean mayGoBack) {
-        if (handled.isEmpty()) {
-            return CompletableFuture.completedFuture(true);
-        }
+    CompletableFuture<Boolean> commit(Map<TopicPartition, Long> handled, boolean mayGoBack, boolean persists) {
         CommitOffsetsRequest.Builder request =
                 CommitOffsetsRequest.newBuilder().setGroup(settings.group()).setAllowBack(mayGoBack);
+        List<PartitionCommit> offsets = new ArrayList<>(handled.size());
         synchronized (this) {
             GroupMembership member = membership;
             Map<TopicPartition, Long> topicIds = new HashMap<>();
@@ -464,14 +501,23 @@ final class GroupMember {
                         "this consumer is no member of " + settings.group() + " just now",
                         Map.of("group", settings.group())));
             }
-            handled.forEach((partition, offset) -> request.addOffsets(PartitionCommit.newBuilder()
+            handled.forEach((partition, offset) -> offsets.add(PartitionCommit.newBuilder()
                     .setTopic(partition.topic())
                     .setTopicId(topicIds.getOrDefault(partition, 0L))
                     .setPartition(partition.partition())
-                    .setOffset(offset)));
+                    .setOffset(offset)
+                    .build()));
         }
-        return commit(
-                request.build(), timers.nanoTime() + clientSettings.timeout().toNanos(), 1);
+        long giveUpNanos =
+                timers.nanoTime() + (persists ? clientSettings.timeout().toNanos() : 0);
+        List<CompletableFuture<Boolean>> parts = new ArrayList<>();
+        for (int from = 0; from < offsets.size(); from += COMMITTED_AT_ONCE_MAX) {
+            int to = Math.min(offsets.size(), from + COMMITTED_AT_ONCE_MAX);
+            parts.add(commit(
+                    request.clone().addAllOffsets(offsets.subList(from, to)).build(), giveUpNanos, 1));
+        }
+        return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
+                .thenApply(all -> true);
     }
 
     /** A partition without a leader cannot say whether it has the offset: the same again does no harm to the others. */

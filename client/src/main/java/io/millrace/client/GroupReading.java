@@ -2,9 +2,11 @@ package io.millrace.client;
 
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -23,7 +25,7 @@ final class GroupReading {
     /** A commit waits for earlier ones for as long as so many may take: else there would be more and more of them. */
     private static final int EARLIER_COMMITS_MAX = 2;
 
-    /** So long an interrupted thread still waits. */
+    /** So long the thread that reads waits for what is usually there at once; others may have records for it meanwhile. */
     private static final Duration HURRY = Duration.ofSeconds(1);
 
     private static final long FOR_EVER_NANOS = TimeUnit.DAYS.toNanos(365);
@@ -58,6 +60,11 @@ final class GroupReading {
 
     private CompletableFuture<?> lastCommitBack = begunCommits;
     private final Map<GroupMembership.Owned, Long> leavingSinceNanos = new HashMap<>();
+
+    /** Partitions of which nothing is handled any more, and the commits that have to come before they go. */
+    private record Leaving(Set<GroupMembership.Owned> partitions, CompletableFuture<?> commits, long sinceNanos) {}
+
+    private final List<Leaving> leaving = new ArrayList<>();
 
     private volatile boolean committing;
     private long committedNanos;
@@ -106,6 +113,7 @@ final class GroupReading {
     void takeUp() {
         Set<TopicPartition> lost = member.takeLost();
         if (!lost.isEmpty()) {
+            leaving.clear(); // these are all that it had
             lose(lost);
         }
         letGo();
@@ -129,39 +137,50 @@ final class GroupReading {
 
     /** Of what is to be let go of nothing more is handed out; it goes when all that was handed out is handled. */
     private void letGo() {
-        Set<GroupMembership.Owned> leaving = new HashSet<>();
-        Set<TopicPartition> names = new HashSet<>();
+        Set<GroupMembership.Owned> handledAll = new HashSet<>();
         Set<GroupMembership.Owned> late = new HashSet<>();
-        Set<GroupMembership.Owned> all = member.toLetGo();
+        Set<GroupMembership.Owned> all = new HashSet<>(member.toLetGo());
+        leaving.forEach(each -> all.removeAll(each.partitions()));
         leavingSinceNanos.keySet().retainAll(all);
         long now = timers.nanoTime();
         for (GroupMembership.Owned owned : all) {
             partitions.end(owned.partition());
             long since = leavingSinceNanos.computeIfAbsent(owned, first -> now);
             if (!handled.isOpen(owned.partition())) {
-                leaving.add(owned);
-                names.add(owned.partition());
+                handledAll.add(owned);
             } else if (now - since >= member.settings().maxPollInterval().toNanos()) {
                 late.add(owned);
             }
         }
         if (!late.isEmpty()) {
             // Rule 4: others have them by now. What workers have not begun with, they leave.
-            Set<TopicPartition> lost =
-                    late.stream().map(GroupMembership.Owned::partition).collect(Collectors.toSet());
             try {
-                lose(lost);
+                lose(names(late));
             } finally { // its listener may throw: here, and below
                 member.letGo(late);
             }
         }
-        if (!leaving.isEmpty()) {
-            try {
-                revoke(names);
-            } finally {
-                member.letGo(leaving);
+        if (!handledAll.isEmpty()) {
+            // Without them, whoever gets the partitions handles some records again.
+            CompletableFuture<?> commits = CompletableFuture.allOf(commitLast(names(handledAll)), begunCommits());
+            leaving.add(new Leaving(handledAll, commits, now));
+            await(commits, HURRY);
+        }
+        for (Leaving each : List.copyOf(leaving)) {
+            if (each.commits().isDone()
+                    || now - each.sinceNanos() >= member.commitTimeout().toNanos()) {
+                leaving.remove(each);
+                try {
+                    revoke(names(each.partitions()));
+                } finally {
+                    member.letGo(each.partitions());
+                }
             }
         }
+    }
+
+    private static Set<TopicPartition> names(Set<GroupMembership.Owned> partitions) {
+        return partitions.stream().map(GroupMembership.Owned::partition).collect(Collectors.toSet());
     }
 
     private void lose(Set<TopicPartition> lost) {
@@ -170,10 +189,10 @@ final class GroupReading {
     }
 
     private void revoke(Set<TopicPartition> revoked) {
-        await(commitLast(revoked)); // without it, whoever gets them handles some records again
         try {
             listener.onRevoked(revoked);
         } finally {
+            await(begunCommits(), HURRY); // the listener may have begun some
             revoked.forEach(this::forget);
         }
     }
@@ -209,30 +228,32 @@ final class GroupReading {
     void leave(Set<TopicPartition> assigned) {
         if (!subscribed) {
             var unused = commitLast(assigned);
-            await(begunCommits());
+            await(begunCommits(), member.commitTimeout());
             return;
         }
         assigned.forEach(partitions::end);
+        leaving.clear();
         Set<TopicPartition> last = member.acting(); // also what is on its way out
         last.addAll(assigned);
         try {
             if (!last.isEmpty()) {
+                await(commitLast(last), member.commitTimeout());
                 revoke(last);
             }
         } finally { // its listener may throw
-            await(begunCommits()); // they need the membership
-            await(member.leave()); // else its session will end by itself
+            await(begunCommits(), member.commitTimeout()); // they need the membership
+            await(member.leave(), member.commitTimeout()); // else its session will end by itself
             subscribed = false;
         }
     }
 
     /** Until it has succeeded or failed, or the time is over. If interrupted, it waits a moment longer: other members depend on what is sent. */
-    private void await(CompletableFuture<?> done) {
+    private static void await(CompletableFuture<?> done, Duration patience) {
         try {
-            await(done, member.commitTimeout());
+            awaitOrFail(done, patience);
         } catch (InterruptedException e) {
             try {
-                await(done, HURRY);
+                awaitOrFail(done, HURRY);
             } catch (InterruptedException again) {
                 // Twice is meant.
             }
@@ -240,7 +261,7 @@ final class GroupReading {
         }
     }
 
-    private static void await(CompletableFuture<?> done, Duration patience) throws InterruptedException {
+    private static void awaitOrFail(CompletableFuture<?> done, Duration patience) throws InterruptedException {
         try {
             done.get(patience.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -265,10 +286,8 @@ final class GroupReading {
             Map<TopicPartition, Long> due = uncommitted();
             if (!due.isEmpty()) {
                 committing = true;
-                Futures.then(
-                        commit(due),
-                        done -> committing = false,
-                        failure -> committing = false); // there will be another
+                // Tried once: a partition without a leader must not hold up the next commit of the others.
+                Futures.then(commit(due, false), done -> committing = false, failure -> committing = false);
             }
         }
     }
@@ -289,8 +308,13 @@ final class GroupReading {
         shortened.merge(partition, offset, Math::max);
     }
 
-    /** Succeeds with true. One that may go back is made alone: else it might undo a later one, or be undone by an earlier. */
-    synchronized CompletableFuture<Boolean> commit(Map<TopicPartition, Long> offsets) {
+    /** Succeeds with true; tries for as long as a call may take. */
+    CompletableFuture<Boolean> commit(Map<TopicPartition, Long> offsets) {
+        return commit(offsets, true);
+    }
+
+    /** One that may go back is made alone: else it might undo a later one, or be undone by an earlier. */
+    private synchronized CompletableFuture<Boolean> commit(Map<TopicPartition, Long> offsets, boolean persists) {
         Map<TopicPartition, Object> back = new HashMap<>(sought);
         back.keySet().retainAll(offsets.keySet());
         boolean mayGoBack = !back.isEmpty() || offsets.keySet().stream().anyMatch(shortened::containsKey);
@@ -300,7 +324,7 @@ final class GroupReading {
                 .thenCompose(earlier -> timers.nanoTime() - begunNanos
                                 > EARLIER_COMMITS_MAX * member.commitTimeout().toNanos()
                         ? CompletableFuture.failedFuture(notInTime())
-                        : member.commit(offsets, mayGoBack))
+                        : member.commit(offsets, mayGoBack, persists))
                 .whenComplete((committed, thrown) -> {
                     if (thrown == null) {
                         back.forEach(sought::remove);

@@ -34,6 +34,7 @@ public record GroupSettings(
         if (group.isEmpty()) {
             throw new IllegalArgumentException("a group has a name");
         }
+        autoCommit = Durations.bounded(autoCommit);
         if (autoCommit.isNegative()) {
             throw new IllegalArgumentException("autoCommit is 0 or more, not " + autoCommit);
         }

@@ -59,6 +59,7 @@ final class PartitionFeed {
 
     private @Nullable OffsetRange available;
     private @Nullable MillraceException failure;
+    private @Nullable MillraceException toldFailure;
     private boolean paused;
     private boolean closed;
     /** A call is under way, or the time after a failed one. */
@@ -145,6 +146,16 @@ final class PartitionFeed {
     /** What keeps it from going on; null if nothing does. Whatever is here comes first. */
     synchronized @Nullable MillraceException failure() {
         return paused || !fetched.isEmpty() ? null : failure;
+    }
+
+    /** The same, if it was not asked for before. */
+    synchronized @Nullable MillraceException takeNewFailure() {
+        MillraceException mine = failure();
+        if (mine == null || mine.equals(toldFailure)) {
+            return null;
+        }
+        toldFailure = mine;
+        return mine;
     }
 
     /** Adds the next records, of which so many are wanted at most. */

@@ -252,7 +252,7 @@ public final class Producer implements AutoCloseable {
             if (timeout.isZero()) { // what has not left does not leave any more
                 return abandon();
             }
-            flushed().get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            flushed().get(Durations.bounded(timeout).toNanos(), TimeUnit.NANOSECONDS);
             return true;
         } catch (TimeoutException e) {
             return abandon();
@@ -315,25 +315,40 @@ public final class Producer implements AutoCloseable {
         if (gathered != null && !topic.isDone()) {
             gathered.append();
         }
-        try {
-            int partitions = topic.get(Math.max(1, settings.blockMax().toNanos()), TimeUnit.NANOSECONDS)
-                    .leaders()
-                    .size();
-            PartitionChooser chooser = settings.hooks().chooser();
-            return chooser == null
-                    ? queues.choosePartition(record.key(), bytes, partitions)
-                    : checked(chooser.choose(record, partitions), partitions);
-        } catch (ExecutionException e) {
-            throw Futures.failure(e);
-        } catch (TimeoutException e) {
-            throw new MillraceException(
-                    FailureReason.CONNECTION_FAILED,
-                    "no broker has told the partitions of '" + record.topic() + "' in "
-                            + settings.blockMax().toMillis() + " ms",
-                    Map.of("topic", record.topic()),
-                    false,
-                    null,
-                    e);
+        int partitions = partitionsOf(record.topic(), topic);
+        PartitionChooser chooser = settings.hooks().chooser();
+        return chooser == null
+                ? queues.choosePartition(record.key(), bytes, partitions)
+                : checked(chooser.choose(record, partitions), partitions);
+    }
+
+    /** A question has the time of any call, and others may have asked it before: who may wait for longer asks again. */
+    private int partitionsOf(String name, CompletableFuture<ClusterView.TopicView> asked) throws InterruptedException {
+        CompletableFuture<ClusterView.TopicView> topic = asked;
+        long sinceNanos = timers.nanoTime();
+        while (true) {
+            Duration left = settings.blockMax().minusNanos(timers.nanoTime() - sinceNanos);
+            try {
+                return topic.get(Math.max(1, left.toNanos()), TimeUnit.NANOSECONDS)
+                        .leaders()
+                        .size();
+            } catch (ExecutionException e) {
+                MillraceException failure = Futures.failure(e);
+                if (!failure.isRetriable() || left.isNegative()) {
+                    throw failure;
+                }
+                calls.checkThatThereIsACluster(sinceNanos);
+                topic = calls.metadata().topic(name);
+            } catch (TimeoutException e) {
+                throw new MillraceException(
+                        FailureReason.CONNECTION_FAILED,
+                        "no broker has told the partitions of '" + name + "' in "
+                                + settings.blockMax().toMillis() + " ms",
+                        Map.of("topic", name),
+                        false,
+                        null,
+                        e);
+            }
         }
     }
 

@@ -69,6 +69,9 @@ public record ProducerSettings(
             throw new IllegalArgumentException(
                     "bufferBytesMax, " + bufferBytesMax + ", must hold a batch of " + batchBytesMax);
         }
+        linger = Durations.bounded(linger);
+        blockMax = Durations.bounded(blockMax);
+        deliveryTimeout = Durations.bounded(deliveryTimeout);
         if (linger.isNegative() || blockMax.isNegative()) {
             throw new IllegalArgumentException("linger and blockMax are 0 or more");
         }

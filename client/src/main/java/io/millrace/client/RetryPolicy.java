@@ -31,6 +31,8 @@ public record RetryPolicy(Duration backoffInitial, Duration backoffMax, double j
      * @throws IllegalArgumentException if one is out of its range
      */
     public RetryPolicy {
+        backoffInitial = Durations.bounded(backoffInitial);
+        backoffMax = Durations.bounded(backoffMax);
         if (backoffInitial.isNegative() || backoffInitial.isZero() || backoffMax.compareTo(backoffInitial) < 0) {
             throw new IllegalArgumentException(
                     "0 < backoffInitial <= backoffMax does not hold: " + backoffInitial + ", " + backoffMax);

@@ -93,6 +93,13 @@ final class SendWindow {
     /** One that was given up was the last to leave. */
     private boolean stopped;
 
+    /** Numbered batches were given up. When all behind them have ended, an epoch begins; until then nothing is sent. */
+    private boolean gap;
+    /** One of these was surely not written. */
+    private boolean surelyNotWritten;
+
+    private boolean fenced;
+
     /** @param stopAtFailure whether nothing leaves any more that comes after a batch that was given up */
     SendWindow(int inFlightMax, boolean stopAtFailure, BatchNumbers numbers) {
         this.inFlightMax = inFlightMax;
@@ -116,7 +123,7 @@ final class SendWindow {
 
     /** The next to send, from now on its way; null if there is none, or it has to wait. */
     @Nullable Sending next() {
-        if (stopped) {
+        if (stopped || gap) {
             return null;
         }
         boolean first = true;
@@ -211,6 +218,11 @@ final class SendWindow {
     }
 
     private void settle() {
+        giveUpTheFirst();
+        if (gap) {
+            startAnewIfAllHaveEnded();
+            return;
+        }
         for (Sending sending : window) {
             if (sending.state == State.HELD) {
                 window.stream().filter(held -> held.state == State.HELD).forEach(held -> held.state = State.READY);
@@ -226,19 +238,38 @@ final class SendWindow {
         }
     }
 
+    /** Whoever waits for these need not wait for what is behind them, which may take as long again. */
+    private void giveUpTheFirst() {
+        for (Sending sending : window) {
+            if (sending.state == State.FAILED && !mayGoOutAnew(sending)) {
+                gap = true;
+                note(sending);
+                sending.state = State.DECIDED;
+            } else if (sending.state != State.DECIDED) {
+                return;
+            }
+        }
+    }
+
+    private void note(Sending undecided) {
+        surelyNotWritten |= !undecided.maybeWritten;
+        MillraceException failure = undecided.failure;
+        fenced |= failure != null && failure.reason() == FailureReason.PRODUCER_FENCED;
+    }
+
+    private static boolean mayGoOutAnew(Sending failed) {
+        return (isNumbersRefused(failed) && !failed.renumbered) || isToBeEncodedAnew(failed) || isToBeSplit(failed);
+    }
+
     private void startAnewIfAllHaveEnded() {
         if (window.stream().anyMatch(sending -> sending.state == State.ON_ITS_WAY)) {
             return;
         }
-        boolean fenced = false;
-        boolean surelyNotWritten = false;
         for (Sending sending : List.copyOf(window)) {
             if (sending.state == State.DECIDED) {
                 continue;
             }
-            surelyNotWritten |= !sending.maybeWritten;
-            MillraceException failure = sending.failure;
-            fenced |= failure != null && failure.reason() == FailureReason.PRODUCER_FENCED;
+            note(sending);
             if (!surelyNotWritten) {
                 sending.state = State.DECIDED;
             } else if (sending.state != State.FAILED) {
@@ -255,6 +286,9 @@ final class SendWindow {
         } else {
             numbers.beginEpoch();
         }
+        gap = false;
+        surelyNotWritten = false;
+        fenced = false;
     }
 
     /**
@@ -278,18 +312,27 @@ final class SendWindow {
      * compressed with may not have been known yet, or has changed.
      */
     private void giveUpOrAdapt(Sending sending) {
-        FailureReason reason = sending.failure().reason();
-        boolean tooLarge =
-                reason == FailureReason.MESSAGE_TOO_LARGE && !sending.failure().isOutcomeUnknown();
-        if (reason == FailureReason.COMPRESSION_NOT_ALLOWED && !sending.maybeWritten && !sending.recompressed) {
+        if (isToBeEncodedAnew(sending)) {
             sending.recompressed = true;
             sending.batch.encodeAnew();
             renumber(sending);
-        } else if (tooLarge && sending.batch.recordCount() > 1) {
+        } else if (isToBeSplit(sending)) {
             split(sending);
         } else {
             sending.state = State.DECIDED;
         }
+    }
+
+    private static boolean isToBeEncodedAnew(Sending sending) {
+        return sending.failure().reason() == FailureReason.COMPRESSION_NOT_ALLOWED
+                && !sending.maybeWritten
+                && !sending.recompressed;
+    }
+
+    private static boolean isToBeSplit(Sending sending) {
+        return sending.failure().reason() == FailureReason.MESSAGE_TOO_LARGE
+                && !sending.failure().isOutcomeUnknown()
+                && sending.batch.recordCount() > 1;
     }
 
     private void split(Sending sending) {

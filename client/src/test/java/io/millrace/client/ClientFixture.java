@@ -7,13 +7,20 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A cluster of three, a client on virtual time, and what tests do with them. */
 final class ClientFixture implements AutoCloseable {
     final FakeCluster cluster = new FakeCluster(3);
     final TestTimers timers = new TestTimers();
     private final ExecutorService threads = Executors.newCachedThreadPool(ClientThreads.named("test-client"));
+    private final AtomicBoolean wantsMemory = new AtomicBoolean();
     final MillraceClient client = client(Duration.ofSeconds(10));
+
+    /** There is not enough of it for the next connection that is to be made, and then there is again. */
+    void wantMemoryOnce() {
+        wantsMemory.set(true);
+    }
 
     MillraceClient client(Duration attemptTimeout) {
         return client(attemptTimeout, Duration.ZERO);
@@ -41,6 +48,9 @@ final class ClientFixture implements AutoCloseable {
                 settings,
                 address -> {
                     timers.pass(connecting);
+                    if (wantsMemory.getAndSet(false)) {
+                        throw new OutOfMemoryError("as the test wants it");
+                    }
                     return NettyChannelBuilder.forAddress(address.host(), address.port())
                             .usePlaintext()
                             .build();

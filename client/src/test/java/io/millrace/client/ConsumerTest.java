@@ -9,6 +9,7 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.ErrorReason;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -118,6 +119,16 @@ class ConsumerTest {
         assertThat(consumer.lag(FIRST)).hasValue(0);
         assertThat(consumer.available(FIRST)).hasValue(new OffsetRange(0, 3));
         assertThat(cluster.fetchLog()).allMatch(line -> line.startsWith("1<orders-0") || line.startsWith("2<orders-1"));
+    }
+
+    @Test
+    void aPollMayWaitForEver() {
+        cluster.createTopic("orders", 1);
+        Consumer consumer = consumer(FIRST);
+        CompletableFuture<List<ConsumerRecord>> polled =
+                CompletableFuture.supplyAsync(() -> consumer.poll(ChronoUnit.FOREVER.getDuration()));
+        produce(FIRST, "a");
+        assertThat(polled.join()).extracting(ConsumerTest::text).containsExactly("a");
     }
 
     @Test

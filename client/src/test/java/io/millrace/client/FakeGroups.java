@@ -65,8 +65,11 @@ final class FakeGroups {
     private final List<String> log = new ArrayList<>();
     private final List<Held> held = new ArrayList<>();
     private Predicate<FetchOffsetsRequest> holds = request -> false;
-    private int waitMillisMax;
+    private final List<Integer> waitsMillis = new ArrayList<>();
+    private int heartbeatMillis = SESSION_MILLIS / 3;
+    private boolean swallows;
     private int withoutLeader;
+    private String leaderless = "";
     private boolean instanceInUse;
     private long lastEpoch;
 
@@ -82,7 +85,13 @@ final class FakeGroups {
     }
 
     synchronized HeartbeatResponse heartbeat(HeartbeatRequest request) throws InterruptedException {
-        waitMillisMax = Math.max(waitMillisMax, request.getMaxWaitMillis());
+        waitsMillis.add(request.getMaxWaitMillis());
+        if (swallows) {
+            swallows = false;
+            while (true) {
+                wait(); // until its thread is interrupted
+            }
+        }
         Member member = members.get(request.getMemberId());
         if (member == null && request.getMemberEpoch() != 0) {
             throw unknownMember();
@@ -125,7 +134,7 @@ final class FakeGroups {
                                 .addPartitions(part.partition())
                                 .build())
                         .toList())
-                .setHeartbeatIntervalMillis(SESSION_MILLIS / 3)
+                .setHeartbeatIntervalMillis(heartbeatMillis)
                 .setSessionTimeoutMillis(SESSION_MILLIS)
                 .setRebalanceTimeoutMillis(300_000)
                 .build();
@@ -217,7 +226,30 @@ final class FakeGroups {
         withoutLeader = commits;
     }
 
+    /** No commit of this partition can be checked from now on. */
+    synchronized void loseLeader(String topic, int partition) {
+        leaderless = topic + "-" + partition;
+    }
+
+    synchronized void setHeartbeatMillis(int millis) {
+        heartbeatMillis = millis;
+    }
+
+    /** The next heartbeat gets no answer; returns how many there were before it. */
+    synchronized int swallowOne() {
+        swallows = true;
+        return waitsMillis.size();
+    }
+
+    /** For how long each heartbeat was to be held back. */
+    synchronized List<Integer> waitsMillis() {
+        return List.copyOf(waitsMillis);
+    }
+
     synchronized CommitOffsetsResponse commit(CommitOffsetsRequest request) {
+        if (request.getOffsetsCount() > 10_000) {
+            throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, null, Map.of());
+        }
         Member member = members.get(request.getMemberId());
         if (member == null && !request.getMemberId().isEmpty()) {
             throw unknownMember();
@@ -227,8 +259,8 @@ final class FakeGroups {
             Part part = new Part(each.getTopicId(), each.getTopic(), each.getPartition());
             CommitResult.Builder result =
                     CommitResult.newBuilder().setTopic(each.getTopic()).setPartition(each.getPartition());
-            if (withoutLeader > 0) {
-                withoutLeader--;
+            if (withoutLeader > 0 || leaderless.equals(each.getTopic() + "-" + each.getPartition())) {
+                withoutLeader = Math.max(0, withoutLeader - 1);
                 result.setError(Error.newBuilder()
                         .setStatusCode(Status.Code.UNAVAILABLE.value())
                         .setReason(ErrorReason.NO_LEADER)
@@ -273,7 +305,7 @@ final class FakeGroups {
 
     /** The longest that a heartbeat was to be held back. */
     synchronized int waitMillisMax() {
-        return waitMillisMax;
+        return waitsMillis.stream().reduce(0, Math::max);
     }
 
     private synchronized FetchOffsetsResponse offsets(FetchOffsetsRequest request) {

@@ -9,6 +9,7 @@ import io.millrace.protocol.v1.FetchOffsetsRequest;
 import io.millrace.protocol.v1.TopicPartitions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -131,6 +132,7 @@ class GroupConsumerTest {
         first.commitSync(records.get(6));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@7");
         assertThat(first.committed(partitions("orders", 0))).isEqualTo(Map.of(new TopicPartition("orders", 0), 7L));
+        assertThat(first.committed(Set.of())).isEmpty();
         first.close();
         assertThat(cluster.groups().members()).isZero();
 
@@ -392,6 +394,76 @@ class GroupConsumerTest {
         fixture.timers.pass(Duration.ofSeconds(6));
         assertThat(cluster.groups().committed()).isEmpty();
         pollUntil(() -> cluster.groups().committed().contains("orders-0@3"), records, consumer);
+    }
+
+    @Test
+    void aPartitionWithoutALeaderDoesNotHoldUpTheCommitsOfOthers() {
+        cluster.createTopic("orders", 2);
+        produce("orders", 2, 2);
+        List<ConsumerRecord> records = new ArrayList<>();
+        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofSeconds(5)));
+        consumer.subscribe(List.of("orders"));
+        pollUntil(() -> records.size() == 2, records, consumer);
+        cluster.groups().loseLeader("orders", 1);
+        fixture.timers.hold(); // whoever would try again waits for ever
+        fixture.timers.pass(Duration.ofSeconds(6));
+        pollUntil(() -> cluster.groups().committed().contains("orders-0@1"), records, consumer);
+        produce("orders", 1, 1);
+        pollUntil(() -> records.size() == 3, records, consumer);
+        // When that commit has ended is not to be seen from here.
+        pollUntil(
+                () -> {
+                    fixture.timers.pass(Duration.ofSeconds(6));
+                    return cluster.groups().committed().contains("orders-0@2");
+                },
+                records,
+                consumer);
+    }
+
+    @Test
+    void aCommitThatWasBegunIsMadeBeforeItsPartitionGoes() {
+        cluster.createTopic("orders", 2);
+        produce("orders", 2, 20);
+        List<ConsumerRecord> records = new ArrayList<>();
+        Consumer first = consumer(MANUAL);
+        first.subscribe(List.of("orders"));
+        pollUntil(() -> records.size() == 20, records, first);
+        cluster.groups().loseLeaders(4); // it takes some more attempts
+        CompletableFuture<Boolean> committed = new CompletableFuture<>();
+        Consumer second = consumer(MANUAL);
+        second.subscribe(List.of("orders"));
+        pollUntil(() -> cluster.groups().members() == 2, records);
+        first.commitAsync((offsets, failure) -> committed.complete(failure == null));
+        pollUntil(() -> second.assignment().size() == 1, records, first, second);
+        assertThat(committed.join()).isTrue();
+        produce("orders", 2, 2);
+        pollUntil(() -> records.size() == 22, records, first, second);
+        assertThat(records).doesNotHaveDuplicates();
+    }
+
+    /** One request with all of them would be refused. */
+    @Test
+    void moreIsCommittedThanOneRequestMayHave() {
+        Map<TopicPartition, Long> offsets = new HashMap<>();
+        IntStream.range(0, 10_001).forEach(i -> offsets.put(new TopicPartition("orders", i), 1L));
+        consumer(MANUAL).commitSync(offsets);
+        assertThat(cluster.groups().committed()).hasSize(10_001);
+    }
+
+    /** Else the session could be over before the answer. */
+    @Test
+    void aHeartbeatThatNobodyAnswersIsRepeatedAndAnsweredAtOnce() {
+        cluster.createTopic("orders", 1);
+        cluster.groups().setHeartbeatMillis(50);
+        try (MillraceClient impatient = fixture.client(Duration.ofMillis(100));
+                Consumer consumer = impatient.consumer(ConsumerSettings.DEFAULT.withGroup(MANUAL))) {
+            consumer.subscribe(List.of("orders"));
+            pollUntil(() -> cluster.groups().waitsMillis().contains(50), new ArrayList<>(), consumer);
+            int answered = cluster.groups().swallowOne();
+            pollUntil(() -> cluster.groups().waitsMillis().size() > answered + 1, new ArrayList<>(), consumer);
+            assertThat(cluster.groups().waitsMillis().subList(answered, answered + 2))
+                    .containsExactly(50, 0);
+        }
     }
 
     @Test

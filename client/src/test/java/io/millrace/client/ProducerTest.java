@@ -28,6 +28,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(30)
 class ProducerTest {
+    /** As people say it who come from Kafka. */
+    private static final Duration FOR_EVER = Duration.ofMillis(Long.MAX_VALUE);
+
     private final ClientFixture fixture = new ClientFixture();
     private final FakeCluster cluster = fixture.cluster;
 
@@ -229,6 +232,45 @@ class ProducerTest {
 
         assertThat(cluster.values("orders", 0)).containsExactly("1", "2", "3");
         assertThat(cluster.produceLog().get(cluster.produceLog().size() - 1)).isEqualTo("1<orders-0");
+    }
+
+    @Test
+    void aSendWaitsForItsTopicsMetadataForAsLongAsItIsToldTo() {
+        cluster.createTopic("orders", 1);
+        assertThat(fixture.client.admin().describeCluster().brokers()).hasSize(3);
+        IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).kill());
+        Producer producer = fixture.client.producer(
+                ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(FOR_EVER));
+        CompletableFuture<RecordPosition> sent =
+                CompletableFuture.supplyAsync(() -> producer.sendSync(value("orders", "x")));
+        while (fixture.timers.nanoTime() < Duration.ofMinutes(2).toNanos()) { // a question has half a minute
+            Thread.onSpinWait();
+        }
+        IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).restart());
+
+        assertThat(sent.join().offset()).isZero();
+        assertThat(producer.close(FOR_EVER)).isTrue();
+    }
+
+    @Test
+    void wantOfMemoryFailsARecordAndNotThoseAfterIt() {
+        cluster.createTopic("orders", 3);
+        Producer producer = fixture.client.producer();
+        assertThat(fixture.client.partitions("orders")).isEqualTo(3);
+        fixture.wantMemoryOnce(); // of the three leaders, one was asked already
+
+        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        for (int partition = 0; partition < 3; partition++) {
+            sent.add(producer.send(value("orders", "1").toPartition(partition)));
+        }
+        producer.flush();
+        assertThat(sent)
+                .filteredOn(CompletableFuture::isCompletedExceptionally)
+                .singleElement()
+                .satisfies(failed -> assertThat(failureOf(failed)).hasMessageContaining("OutOfMemoryError"));
+        for (int partition = 0; partition < 3; partition++) {
+            producer.sendSync(value("orders", "2").toPartition(partition));
+        }
     }
 
     @Test

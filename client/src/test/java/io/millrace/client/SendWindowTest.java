@@ -82,10 +82,11 @@ class SendWindowTest {
         // It may have been sent twice, but it cannot have been written without the first.
         window.failed(sent.get(2), failure(FailureReason.OUT_OF_ORDER_SEQUENCE).afterAttempts("", true));
         assertThat(sendAll()).isEmpty();
-        assertThat(decided()).isEmpty();
+        assertThat(decided()).as("its sender waits for no other").containsExactly(sent.get(0));
+        assertThat(sendAll()).isEmpty();
 
         window.failed(sent.get(3), failure(FailureReason.OUT_OF_ORDER_SEQUENCE));
-        assertThat(decided()).containsExactly(sent.get(0));
+        assertThat(decided()).isEmpty();
         assertThat(sendAll()).containsExactly(sent.get(1), sent.get(2), sent.get(3));
         assertThat(sent.subList(1, 4)).extracting(SendWindowTest::numbersOf).containsExactly("1/0", "1/1", "1/2");
     }

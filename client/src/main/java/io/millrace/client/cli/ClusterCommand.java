@@ -99,10 +99,15 @@ final class ClusterCommand extends ClientCommand {
         }
 
         @Override
-        void run(MillraceClient client) {
+        void check() {
             if (stop && dryRun) {
-                throw new CliException("--stop cannot be tried: --dry-run is given as well");
-            } else if (stop) {
+                throw wrongUsage("--stop cannot be tried: --dry-run is given as well");
+            }
+        }
+
+        @Override
+        void run(MillraceClient client) {
+            if (stop) {
                 client.admin().stopRebalancingReplicas();
                 console.print("no more replicas are moved to even out what brokers carry\n");
             } else {

@@ -81,7 +81,7 @@ final class ConfigCommands implements Runnable {
             boolean one = whose.broker().isPresent();
             console.print(
                     json
-                            ? Json.line(out -> write(out, config, one))
+                            ? Json.line(out -> write(out, config, one, whose.all))
                             : one ? settings(config).toString() : given(config, whose.all));
         }
 
@@ -113,7 +113,8 @@ final class ConfigCommands implements Runnable {
                     : table.toString();
         }
 
-        private static void write(JsonGenerator out, BrokerConfig config, boolean one) throws IOException {
+        private static void write(JsonGenerator out, BrokerConfig config, boolean one, boolean ofAll)
+                throws IOException {
             out.writeStartObject();
             if (one) {
                 out.writeNumberField("broker", config.broker());
@@ -131,6 +132,9 @@ final class ConfigCommands implements Runnable {
             } else {
                 out.writeObjectFieldStart("given");
                 for (var given : config.given().entrySet()) {
+                    if (ofAll && given.getKey().isPresent()) {
+                        continue;
+                    }
                     out.writeObjectFieldStart(
                             given.getKey().isPresent() ? "" + given.getKey().getAsInt() : "all");
                     for (Map.Entry<String, String> setting : given.getValue().entrySet()) {

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,8 @@ import picocli.CommandLine.Spec;
             "Write the lines of stdin, or of a file, to a topic: each line is a record.",
             "",
             "Lines are bytes, cut at line feeds only. A failed attempt is repeated until --timeout; then reading"
-                    + " and writing stop, and the exit status is 1. What was acknowledged is on the disks of a majority."
+                    + " and writing stop, and the exit status is 1. What was acknowledged is on the disks of a majority, unless the"
+                    + " topic's flush.policy says otherwise."
         },
         footer = {
             "",
@@ -92,6 +94,9 @@ final class ProduceCommand implements Callable<Integer> {
     private record LineFailure(long lineNumber, MillraceException failure) {}
 
     private final AtomicReference<@Nullable LineFailure> firstFailure = new AtomicReference<>();
+    /** Complete when there is nothing more to send: at the end of the input, or when a line has failed. */
+    private final CompletableFuture<@Nullable Void> sending = new CompletableFuture<>();
+
     private @Nullable CliException badInput;
     private volatile boolean stopping;
     private volatile long linesRead;
@@ -99,7 +104,7 @@ final class ProduceCommand implements Callable<Integer> {
     private int status = -1;
 
     private long startedNanos;
-    private long shownNanos;
+    private volatile long shownNanos;
 
     ProduceCommand(Console console) {
         this.console = console;
@@ -108,7 +113,7 @@ final class ProduceCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         checkArguments();
-        byte @Nullable [] separator = keySeparator == null ? null : Escapes.unescape(keySeparator);
+        byte @Nullable [] separator = separator();
         startedNanos = System.nanoTime();
         shownNanos = startedNanos;
         try (MillraceClient client = connection.client(console);
@@ -122,7 +127,7 @@ final class ProduceCommand implements Callable<Integer> {
                     client.partitions(topic.name()); // an unknown topic fails here, even if there is nothing to write
             AtInterrupt.run(() -> end(producer), () -> {
                 try {
-                    sendAll(new LineReader(in, LINE_BYTES_MAX), separator, producer);
+                    sendUntilFailure(new LineReader(in, LINE_BYTES_MAX), separator, producer);
                 } catch (CliException e) {
                     badInput = e;
                 }
@@ -158,6 +163,14 @@ final class ProduceCommand implements Callable<Integer> {
         }
     }
 
+    private byte @Nullable [] separator() {
+        try {
+            return keySeparator == null ? null : Escapes.unescape(keySeparator);
+        } catch (CliException e) {
+            throw new ParameterException(spec.commandLine(), "--key-separator: " + e.getMessage(), e);
+        }
+    }
+
     private InputStream open() throws IOException {
         if (file == null || file.equals("-")) {
             return console.in();
@@ -168,6 +181,30 @@ final class ProduceCommand implements Callable<Integer> {
             throw new CliException("there is no file " + file);
         } catch (IOException e) {
             throw new CliException("cannot read " + file + ": " + e.getMessage());
+        }
+    }
+
+    /** Reads on a thread of its own: who waits for the next line, perhaps for hours, would not hear that one before it has failed. */
+    private void sendUntilFailure(LineReader lines, byte @Nullable [] separator, Producer producer) {
+        Thread reader = new Thread(
+                () -> {
+                    try {
+                        sendAll(lines, separator, producer);
+                        sending.complete(null);
+                    } catch (RuntimeException | Error e) {
+                        sending.completeExceptionally(e);
+                    }
+                },
+                "input");
+        reader.setDaemon(true);
+        reader.start();
+        try {
+            sending.join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof CliException badLine) {
+                throw badLine;
+            }
+            throw e;
         }
     }
 
@@ -213,6 +250,7 @@ final class ProduceCommand implements Callable<Integer> {
                 Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
                 if (cause instanceof MillraceException failure) {
                     firstFailure.compareAndSet(null, new LineFailure(lineNumber, failure));
+                    sending.complete(null);
                 }
             }
         });

@@ -143,6 +143,10 @@ final class TopicCommands implements Runnable {
                     throw e;
                 }
                 console.err().println("millrace: " + topic + " exists");
+                if (json) {
+                    TopicDescription existing = client.admin().describeTopic(topic);
+                    console.print(Json.line(out -> write(out, existing)));
+                }
             }
         }
     }

@@ -16,6 +16,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.io.PipedInputStream;
+import java.io.PipedOutputStream;
 import java.io.PrintStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -135,6 +137,8 @@ class CliTest {
         assertThat(refused.status()).isEqualTo(1);
         assertThat(refused.err().lines()).singleElement().asString().contains("--if-not-exists");
         assertThat(run("topic", "create", "orders", "--if-not-exists").status()).isZero();
+        assertThat(run("topic", "create", "orders", "--if-not-exists", "--json").out())
+                .isEqualTo(run("topic", "describe", "orders", "--json").out());
         assertThat(run("topic", "delete", "missing", "--if-exists").status()).isZero();
         assertThat(run("topic", "delete", "missing").err())
                 .startsWith("millrace: fake UNKNOWN_TOPIC; see 'millrace topic list'");
@@ -275,6 +279,21 @@ class CliTest {
         assertThat(result.status()).isEqualTo(1);
         assertThat(result.err()).contains("millrace: line 3 was not acknowledged: fake MESSAGE_TOO_LARGE");
         assertThat(cluster.values("lines", 0)).startsWith("a", "b").doesNotContain("x".repeat(300));
+    }
+
+    @Test
+    @Timeout(60)
+    void aLineThatIsRefusedEndsTheCommandThoughNoOtherComes() throws IOException {
+        cluster.createTopic("lines", 1);
+        cluster.limitRequestsTo(200);
+        try (PipedOutputStream writer = new PipedOutputStream();
+                PipedInputStream quiet = new PipedInputStream(writer, 1_024)) {
+            writer.write(("x".repeat(300) + "\n").getBytes(UTF_8));
+            ByteArrayOutputStream out = new ByteArrayOutputStream();
+            Result result = run(quiet, out, out, "produce", "lines");
+            assertThat(result.status()).isEqualTo(1);
+            assertThat(result.err()).contains("millrace: line 1 was not acknowledged");
+        }
     }
 
     @Test
@@ -568,6 +587,8 @@ class CliTest {
             {"topic", "frobnicate"},
             {"topic", "create", "x", "y"},
             {"produce", "x", "--partition", "-1"},
+            {"produce", "x", "--key-separator", "\\q"},
+            {"cluster", "rebalance-replicas", "--stop", "--dry-run"},
             {"quickstart", "--file", "x"},
         }) {
             Result result = run(args);
