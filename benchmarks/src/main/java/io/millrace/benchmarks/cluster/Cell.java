@@ -45,7 +45,7 @@ enum Cell {
         THROUGHPUT(Work.WRITES),
         /** {@value Driver#PACED_PER_SECOND} records a second at an even pace, without linger. */
         LATENCY(Work.WRITES),
-        /** 100 and 1,000 records, each when the one before is acknowledged, and all together. */
+        /** 10, 100 and 1,000 records, each when the one before is acknowledged, and all together. */
         BATCH(Work.WRITES),
         /**
          * All of a topic from its first record on, by one consumer without a group: when the operating system of the servers has it in
@@ -100,7 +100,14 @@ enum Cell {
                             Metric.PAUSE_QUIET,
                             Metric.UNTIL_MOVED,
                             Metric.MOVED);
-                case BATCH -> List.of(Metric.SINGLE_100, Metric.BATCH_100, Metric.SINGLE_1000, Metric.BATCH_1000);
+                case BATCH ->
+                    List.of(
+                            Metric.SINGLE_10,
+                            Metric.BATCH_10,
+                            Metric.SINGLE_100,
+                            Metric.BATCH_100,
+                            Metric.SINGLE_1000,
+                            Metric.BATCH_1000);
             };
         }
     }

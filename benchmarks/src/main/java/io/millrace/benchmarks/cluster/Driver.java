@@ -87,6 +87,8 @@ final class Driver {
             together(batching, 100);
             oneAtATime(single, 100);
             Map<Metric, Double> metrics = new EnumMap<>(Metric.class);
+            metrics.put(Metric.SINGLE_10, median(() -> oneAtATime(single, 10)));
+            metrics.put(Metric.BATCH_10, median(() -> together(batching, 10)));
             metrics.put(Metric.SINGLE_100, median(() -> oneAtATime(single, 100)));
             metrics.put(Metric.BATCH_100, median(() -> together(batching, 100)));
             metrics.put(Metric.SINGLE_1000, median(() -> oneAtATime(single, 1_000)));

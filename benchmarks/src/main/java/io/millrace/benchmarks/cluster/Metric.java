@@ -11,6 +11,8 @@ enum Metric {
     P50("due to acknowledged, p50, ms", false, 2),
     P99("due to acknowledged, p99, ms", false, 2),
     P999("due to acknowledged, p99.9, ms", false, 2),
+    SINGLE_10("10 records one at a time, ms", false, 1),
+    BATCH_10("10 records in one batch, ms", false, 2),
     SINGLE_100("100 records one at a time, ms", false, 1),
     BATCH_100("100 records in one batch, ms", false, 1),
     SINGLE_1000("1,000 records one at a time, ms", false, 1),

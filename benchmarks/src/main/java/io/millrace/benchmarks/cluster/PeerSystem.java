@@ -2,7 +2,10 @@ package io.millrace.benchmarks.cluster;
 
 /** What can be measured. */
 enum PeerSystem {
-    MILLRACE("millrace", ServersKind.MILLRACE, "fsync on a majority before it acknowledges"),
+    MILLRACE(
+            "millrace",
+            ServersKind.MILLRACE,
+            "as its quickstart sets it up (raft.spare-followers = briefly); fsync on a majority before it acknowledges"),
     MILLRACE_UNFLUSHED(
             "millrace-unflushed",
             ServersKind.MILLRACE,
@@ -11,9 +14,7 @@ enum PeerSystem {
     KAFKA_FLUSHED("kafka-flushed", ServersKind.KAFKA, "the same with flush.messages=1: fsync after each append"),
     NATS("nats", ServersKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes"),
     NATS_FLUSHED(
-            "nats-flushed",
-            ServersKind.NATS_FLUSHED,
-            "the same with sync_interval: always: fsync after each write");
+            "nats-flushed", ServersKind.NATS_FLUSHED, "the same with sync_interval: always: fsync after each write");
 
     /** Which processes serve it: two systems may be two ways to use the same servers. */
     enum ServersKind {
