@@ -10,6 +10,7 @@ import io.millrace.partition.log.CacheSpace;
 import io.millrace.partition.log.LogSettings;
 import io.millrace.partition.log.Retention;
 import io.millrace.partition.raft.RaftSettings;
+import io.millrace.partition.raft.Sparing;
 import io.millrace.partition.replica.PartitionSettings;
 import io.millrace.protocol.record.RecordBatch;
 import java.nio.file.InvalidPathException;
@@ -324,7 +325,7 @@ final class SettingsReader {
                 ? new RaftSettings(heartbeat, electionMin, electionMax, notice, append, inflight, messages)
                         .withQuiesceAfterMillis(quiesce)
                         .withPatienceMillis(patience)
-                        .withSparesFollowers(flag("raft.spare-followers"))
+                        .withSparing(sparing("raft.spare-followers"))
                 : RaftSettings.DEFAULT;
     }
 
@@ -398,6 +399,19 @@ final class SettingsReader {
         int port = Integer.parseInt(text.substring(colon + 1));
         String host = text.substring(0, colon).replaceAll("^\\[|\\]$", "");
         return port >= 1 && port <= 65_535 ? Optional.of(new HostPort(host, port)) : Optional.empty();
+    }
+
+    private Sparing sparing(String key) {
+        String given = string(key);
+        return switch (given) {
+            case "off", "false", "no" -> Sparing.OFF;
+            case "briefly" -> Sparing.BRIEFLY;
+            case "on", "true", "yes" -> Sparing.ON;
+            default -> {
+                problem(key, "is '" + given + "', but must be off, briefly or on");
+                yield Sparing.OFF;
+            }
+        };
     }
 
     private boolean flag(String key) {

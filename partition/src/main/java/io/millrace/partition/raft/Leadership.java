@@ -1,5 +1,6 @@
 package io.millrace.partition.raft;
 
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -230,27 +231,27 @@ final class Leadership {
     }
 
     /**
-     * Asks for new entries to be sent to as many voters as it takes to commit them: those who have helped with that last. The others are spared: they get them
-     * along with the next ones, or with the news that they are committed, and write several at once. So it is only while nothing else
+     * Asks for new entries to be sent to as many voters as it takes to commit them: those who have helped with that last. The others are spared,
+     * for as long as {@link Sparing} says. So it is only while nothing else
      * is on its way, and if there are enough who were well just now, this leader among them. ("Thrifty" in Moraru et al., "There Is More Consensus in
      * Egalitarian Parliaments".)
      *
      * @param before the last entry before these
      */
     void replicateNew(long before, long commitIndex, long nowMillis, Output.Builder out) {
-        boolean maySpare = settings.sparesFollowers()
+        boolean maySpare = settings.sparing() != Sparing.OFF
                 && settings.commitNoticeMillis() > 0
                 && ownDiskHelps
                 && commitIndex >= before
                 && transfer == null;
         int needed = membership.voters().size() / 2 + (membership.isVoter(self) ? 0 : 1);
-        List<NodeId> helpers = maySpare ? helpers(needed, before, nowMillis) : List.of();
+        List<Progress> helpers = maySpare ? helpers(needed, before, nowMillis) : List.of();
         if (!maySpare || helpers.size() < needed) {
             replicate(out);
             return;
         }
         peers.forEach((peer, progress) -> {
-            if (helpers.contains(peer) || !membership.isVoter(peer)) {
+            if (helpers.contains(progress) || !membership.isVoter(peer)) {
                 replicateTo(peer, progress, out);
             } else {
                 progress.spare(nowMillis);
@@ -259,14 +260,28 @@ final class Leadership {
     }
 
     /** So many at most, who have everything up to there and have spoken just now; first who helped last. */
-    private List<NodeId> helpers(int atMost, long index, long nowMillis) {
-        return voting().entrySet().stream()
-                .filter(peer -> peer.getValue().matchIndex() >= index
-                        && peer.getValue().hasSpokenSince(nowMillis - settings.heartbeatMillis()))
-                .sorted(Comparator.comparingLong(peer -> -peer.getValue().lastHelp()))
-                .limit(atMost)
-                .map(Map.Entry::getKey)
-                .toList();
+    private List<Progress> helpers(int atMost, long index, long nowMillis) {
+        List<Progress> well = new ArrayList<>(peers.size());
+        peers.forEach((peer, progress) -> {
+            if (counts(peer, progress)
+                    && progress.matchIndex() >= index
+                    && progress.hasSpokenSince(nowMillis - settings.heartbeatMillis())) {
+                well.add(progress);
+            }
+        });
+        well.sort((one, other) -> Long.compare(other.lastHelp(), one.lastHelp()));
+        return well.subList(0, Math.min(atMost, well.size()));
+    }
+
+    /** Some member, this leader or another, has the log on disk up to there: who was spared {@link Sparing#BRIEFLY} has waited for that. */
+    void isOnSomeDisk(long index, Output.Builder out) {
+        if (settings.sparing() == Sparing.BRIEFLY && index == log.lastIndex()) {
+            peers.forEach((peer, progress) -> {
+                if (progress.isSpared()) {
+                    replicateTo(peer, progress, out);
+                }
+            });
+        }
     }
 
     /** This member has something that is not committed yet. */

@@ -720,6 +720,7 @@ public final class RaftCore {
         }
         settleConfigurations();
         if (leadership != null) {
+            leadership.isOnSomeDisk(log.durableIndex(), out);
             advanceCommitByMajority();
         } else if (role == Role.FOLLOWER && leader.isPresent()) {
             acceptUpToDurable(leader.get());
@@ -740,6 +741,7 @@ public final class RaftCore {
         progress.accepted(response.matchIndex());
         if (leadership != null && progress.matchIndex() > log.commitIndex()) {
             leadership.helps(progress);
+            leadership.isOnSomeDisk(progress.matchIndex(), out);
         }
         progress.says(response.remembers());
         progress.catchUp()

@@ -17,8 +17,7 @@ package io.millrace.partition.raft;
  * @param patienceMillis how much longer a follower waits for a leader that it knows, and a leader for its followers, while the shell
  *     does not say that their process has ended ({@link Input.PeerUnreachable}): where a machine is busy, silence is no proof
  * @param quiesceAfterMillis a group to which nothing happens for this long falls asleep; {@link #NEVER}: it stays awake
- * @param sparesFollowers whether a leader sends an entry that comes alone to as many as it takes to commit it, and to the others when there is
- *     more, or after {@code commitNoticeMillis}
+ * @param sparing whether a leader sends an entry that comes alone first to as many as it takes to commit it
  */
 public record RaftSettings(
         long heartbeatMillis,
@@ -31,7 +30,7 @@ public record RaftSettings(
         long quiesceAfterMillis,
         long readLeaseMillis,
         long patienceMillis,
-        boolean sparesFollowers) {
+        Sparing sparing) {
     public static final long NEVER = Long.MAX_VALUE;
 
     /** Longer than a failure detector needs: a group that was in use when its leader died elects after its own timeouts. */
@@ -78,7 +77,7 @@ public record RaftSettings(
                 QUIESCE_AFTER_MILLIS_DEFAULT,
                 0,
                 0,
-                false);
+                Sparing.OFF);
     }
 
     /** Who is silent for longer counts as lost, though nobody has seen its process end. */
@@ -87,23 +86,23 @@ public record RaftSettings(
     }
 
     public RaftSettings withQuiesceAfterMillis(long millis) {
-        return copy(commitNoticeMillis, millis, readLeaseMillis, patienceMillis, sparesFollowers);
+        return copy(commitNoticeMillis, millis, readLeaseMillis, patienceMillis, sparing);
     }
 
     public RaftSettings withReadLeaseMillis(long millis) {
-        return copy(commitNoticeMillis, quiesceAfterMillis, millis, patienceMillis, sparesFollowers);
+        return copy(commitNoticeMillis, quiesceAfterMillis, millis, patienceMillis, sparing);
     }
 
     public RaftSettings withCommitNoticeMillis(long millis) {
-        return copy(millis, quiesceAfterMillis, readLeaseMillis, patienceMillis, sparesFollowers);
+        return copy(millis, quiesceAfterMillis, readLeaseMillis, patienceMillis, sparing);
     }
 
     public RaftSettings withPatienceMillis(long millis) {
-        return copy(commitNoticeMillis, quiesceAfterMillis, readLeaseMillis, millis, sparesFollowers);
+        return copy(commitNoticeMillis, quiesceAfterMillis, readLeaseMillis, millis, sparing);
     }
 
-    public RaftSettings withSparesFollowers(boolean spares) {
-        return copy(commitNoticeMillis, quiesceAfterMillis, readLeaseMillis, patienceMillis, spares);
+    public RaftSettings withSparing(Sparing newSparing) {
+        return copy(commitNoticeMillis, quiesceAfterMillis, readLeaseMillis, patienceMillis, newSparing);
     }
 
     private RaftSettings copy(
@@ -111,7 +110,7 @@ public record RaftSettings(
             long newQuiesceAfterMillis,
             long newReadLeaseMillis,
             long newPatienceMillis,
-            boolean newSparesFollowers) {
+            Sparing newSparing) {
         return new RaftSettings(
                 heartbeatMillis,
                 electionTimeoutMillisMin,
@@ -123,6 +122,6 @@ public record RaftSettings(
                 newQuiesceAfterMillis,
                 newReadLeaseMillis,
                 newPatienceMillis,
-                newSparesFollowers);
+                newSparing);
     }
 }

@@ -268,8 +268,8 @@ class RaftLeadershipTest {
 
     @Nested
     @DisplayName("new entries, as long as nothing else is on its way")
-    class Sparing {
-        private final CoreOnBench bench = quiet(SETTINGS.withSparesFollowers(true));
+    class Spared {
+        private final CoreOnBench bench = quiet(SETTINGS.withSparing(Sparing.ON));
 
         private List<NodeId> askedForNew() {
             Output output = bench.propose(1);
@@ -320,6 +320,39 @@ class RaftLeadershipTest {
         void areNotSparedForLongIfNobodyAnswers() {
             assertThat(askedForNew()).containsExactly(node(2));
             assertThat(receivers(bench.elapse(10))).containsExactly(node(3));
+        }
+    }
+
+    @Nested
+    @DisplayName("a follower that is spared briefly")
+    class SparedBriefly {
+        private final CoreOnBench bench = quiet(SETTINGS.withSparing(Sparing.BRIEFLY));
+
+        private List<NodeId> sentAfter(Output output) {
+            output.replicate().forEach(asked -> bench.sent(asked, asked.lastIndex(), 1));
+            return receivers(output);
+        }
+
+        @Test
+        void standsInForASlowFollowerWhenTheLeaderHasWritten() {
+            assertThat(sentAfter(bench.propose(1))).containsExactly(node(2));
+            assertThat(sentAfter(bench.allDurable())).containsExactly(node(3));
+            assertThat(bench.core.commitIndex()).isEqualTo(2);
+            bench.receiveAccepted(3, 3);
+            assertThat(bench.core.commitIndex()).isEqualTo(3);
+            bench.receiveAccepted(2, 3);
+            assertThat(sentAfter(bench.propose(1))).as("it was the quicker one").containsExactly(node(3));
+        }
+
+        @Test
+        void standsInForASlowLeaderWhenTheOtherHasWritten() {
+            assertThat(sentAfter(bench.propose(1))).containsExactly(node(2));
+            assertThat(sentAfter(bench.receiveAccepted(2, 2)))
+                    .as("an old answer")
+                    .isEmpty();
+            assertThat(sentAfter(bench.receiveAccepted(2, 3))).containsExactly(node(3));
+            bench.receiveAccepted(3, 3);
+            assertThat(bench.core.commitIndex()).isEqualTo(3);
         }
     }
 
