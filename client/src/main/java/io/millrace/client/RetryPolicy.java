@@ -80,9 +80,11 @@ public record RetryPolicy(Duration backoffInitial, Duration backoffMax, double j
             boolean repeatable,
             Duration remaining,
             RandomGenerator random) {
+        // Another replica may yet take over. If none does in the call's time, somebody has to hear of it.
+        boolean mayPass = failure.isRetriable() || failure.reason() == FailureReason.REPLICA_FAILED;
         boolean retriable = isPerhapsBehind(failure)
                 ? inARow < UNKNOWN_TOPIC_ANSWERS_MAX
-                : failure.isRetriable() && (repeatable || !failure.isOutcomeUnknown());
+                : mayPass && (repeatable || !failure.isOutcomeUnknown());
         if (!retriable || remaining.isNegative() || remaining.isZero()) {
             return Optional.empty();
         }

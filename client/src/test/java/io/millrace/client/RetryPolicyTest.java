@@ -40,7 +40,12 @@ class RetryPolicyTest {
     @Test
     void whatNeedsAnotherRequestIsNotRepeated() {
         assertThat(delay(FailureReason.CORRUPT_BATCH, 1, true)).isEmpty();
-        assertThat(delay(FailureReason.REPLICA_FAILED, 1, true)).isEmpty();
+        assertThat(delay(FailureReason.INTERNAL_FAULT, 1, true)).isEmpty();
+    }
+
+    @Test
+    void aReplicaThatHasFailedMayBeSucceededWhileThereIsTime() {
+        assertThat(delay(FailureReason.REPLICA_FAILED, 1, true)).isPresent();
     }
 
     @Test
