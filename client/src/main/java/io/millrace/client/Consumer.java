@@ -157,6 +157,11 @@ public final class Consumer implements AutoCloseable {
                     public boolean isAssignedByGroup() {
                         return isAssignedByGroup;
                     }
+
+                    @Override
+                    public int partitions() {
+                        return feeds.size();
+                    }
                 });
     }
 

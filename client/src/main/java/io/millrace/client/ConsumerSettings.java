@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
  * @param fetchBytesMax of one partition in one answer, but at least one batch
  * @param prefetchBytesMax what may wait of each partition until it is polled, in bytes as they were written; one answer fits in
  *     any case
+ * @param bufferBytesMax the same of all partitions together. Each has an equal share, so that none waits for another, and one batch in any case
  * @param fetchWaitMax how long a broker holds back the answer while there is nothing to read; at most 60 s. Records that come do not wait
  * @param pollRecordsMax in one {@link Consumer#poll}
  * @param reset where to begin without a position
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 public record ConsumerSettings(
         int fetchBytesMax,
         int prefetchBytesMax,
+        int bufferBytesMax,
         Duration fetchWaitMax,
         int pollRecordsMax,
         ResetPolicy reset,
@@ -26,9 +28,9 @@ public record ConsumerSettings(
         @Nullable GroupSettings group) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
-    /** 1 MiB an answer, 4 MiB waiting for each partition, 5 s to wait, 1,000 records a poll, from the earliest, of leaders. */
-    public static final ConsumerSettings DEFAULT =
-            new ConsumerSettings(1 << 20, 4 << 20, Duration.ofSeconds(5), 1_000, ResetPolicy.EARLIEST, false, null);
+    /** 1 MiB an answer, 4 MiB waiting for each partition and 64 MiB for all, 5 s to wait, 1,000 records a poll, from the earliest, of leaders. */
+    public static final ConsumerSettings DEFAULT = new ConsumerSettings(
+            1 << 20, 4 << 20, 64 << 20, Duration.ofSeconds(5), 1_000, ResetPolicy.EARLIEST, false, null);
 
     /**
      * Checks all of them.
@@ -41,51 +43,121 @@ public record ConsumerSettings(
                     "0 < fetchBytesMax <= prefetchBytesMax and 0 < pollRecordsMax do not hold: " + fetchBytesMax + ", "
                             + prefetchBytesMax + ", " + pollRecordsMax);
         }
+        if (bufferBytesMax <= 0) {
+            throw new IllegalArgumentException("bufferBytesMax is more than 0, not " + bufferBytesMax);
+        }
         if (fetchWaitMax.isNegative() || fetchWaitMax.compareTo(WAIT_MAX) > 0) {
             throw new IllegalArgumentException("fetchWaitMax is 0 to 60 s, not " + fetchWaitMax);
         }
     }
 
+    /** What may wait of each of so many partitions. */
+    int prefetchBytesOfOneIn(int partitions) {
+        return Math.max(1, Math.min(prefetchBytesMax, bufferBytesMax / Math.max(1, partitions)));
+    }
+
     /** The same with another {@link #fetchBytesMax}. */
     public ConsumerSettings withFetchBytesMax(int newFetchBytesMax) {
         return new ConsumerSettings(
-                newFetchBytesMax, prefetchBytesMax, fetchWaitMax, pollRecordsMax, reset, anyReplica, group);
+                newFetchBytesMax,
+                prefetchBytesMax,
+                bufferBytesMax,
+                fetchWaitMax,
+                pollRecordsMax,
+                reset,
+                anyReplica,
+                group);
     }
 
     /** The same with another {@link #prefetchBytesMax}. */
     public ConsumerSettings withPrefetchBytesMax(int newPrefetchBytesMax) {
         return new ConsumerSettings(
-                fetchBytesMax, newPrefetchBytesMax, fetchWaitMax, pollRecordsMax, reset, anyReplica, group);
+                fetchBytesMax,
+                newPrefetchBytesMax,
+                bufferBytesMax,
+                fetchWaitMax,
+                pollRecordsMax,
+                reset,
+                anyReplica,
+                group);
+    }
+
+    /** The same with another {@link #bufferBytesMax}. */
+    public ConsumerSettings withBufferBytesMax(int newBufferBytesMax) {
+        return new ConsumerSettings(
+                fetchBytesMax,
+                prefetchBytesMax,
+                newBufferBytesMax,
+                fetchWaitMax,
+                pollRecordsMax,
+                reset,
+                anyReplica,
+                group);
     }
 
     /** The same with another {@link #fetchWaitMax}. */
     public ConsumerSettings withFetchWaitMax(Duration newFetchWaitMax) {
         return new ConsumerSettings(
-                fetchBytesMax, prefetchBytesMax, newFetchWaitMax, pollRecordsMax, reset, anyReplica, group);
+                fetchBytesMax,
+                prefetchBytesMax,
+                bufferBytesMax,
+                newFetchWaitMax,
+                pollRecordsMax,
+                reset,
+                anyReplica,
+                group);
     }
 
     /** The same with another {@link #pollRecordsMax}. */
     public ConsumerSettings withPollRecordsMax(int newPollRecordsMax) {
         return new ConsumerSettings(
-                fetchBytesMax, prefetchBytesMax, fetchWaitMax, newPollRecordsMax, reset, anyReplica, group);
+                fetchBytesMax,
+                prefetchBytesMax,
+                bufferBytesMax,
+                fetchWaitMax,
+                newPollRecordsMax,
+                reset,
+                anyReplica,
+                group);
     }
 
     /** The same with another {@link #reset}. */
     public ConsumerSettings withReset(ResetPolicy newReset) {
         return new ConsumerSettings(
-                fetchBytesMax, prefetchBytesMax, fetchWaitMax, pollRecordsMax, newReset, anyReplica, group);
+                fetchBytesMax,
+                prefetchBytesMax,
+                bufferBytesMax,
+                fetchWaitMax,
+                pollRecordsMax,
+                newReset,
+                anyReplica,
+                group);
     }
 
     /** The same with another {@link #anyReplica}. */
     public ConsumerSettings withAnyReplica(boolean newAnyReplica) {
         return new ConsumerSettings(
-                fetchBytesMax, prefetchBytesMax, fetchWaitMax, pollRecordsMax, reset, newAnyReplica, group);
+                fetchBytesMax,
+                prefetchBytesMax,
+                bufferBytesMax,
+                fetchWaitMax,
+                pollRecordsMax,
+                reset,
+                newAnyReplica,
+                group);
     }
 
     /** The same with another {@link #group}. */
     public ConsumerSettings withGroup(GroupSettings newGroup) {
         return new ConsumerSettings(
-                fetchBytesMax, prefetchBytesMax, fetchWaitMax, pollRecordsMax, reset, anyReplica, newGroup);
+                fetchBytesMax,
+                prefetchBytesMax,
+                bufferBytesMax,
+                fetchWaitMax,
+                pollRecordsMax,
+                reset,
+                anyReplica,
+                newGroup);
     }
 
     /** The same in the group of this name, with {@link GroupSettings#of}. */

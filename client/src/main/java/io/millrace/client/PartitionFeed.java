@@ -34,6 +34,9 @@ final class PartitionFeed {
 
         /** Whether the group decides if the partition is read: then one that is unknown is waited for. */
         boolean isAssignedByGroup();
+
+        /** How many partitions share {@link ConsumerSettings#bufferBytesMax}. */
+        int partitions();
     }
 
     private final TopicPartition partition;
@@ -240,13 +243,15 @@ final class PartitionFeed {
             busy = true;
             return () -> ask(asked, from);
         }
-        boolean full = !fetched.isEmpty() && fetchedBytes + settings.fetchBytesMax() > settings.prefetchBytesMax();
+        int roomBytes = settings.prefetchBytesOfOneIn(owner.partitions());
+        int bytesMax = Math.min(settings.fetchBytesMax(), roomBytes);
+        boolean full = !fetched.isEmpty() && fetchedBytes + bytesMax > roomBytes;
         if (paused || full) {
             return null;
         }
         busy = true;
         long offset = fetchOffset;
-        return () -> fetch(asked, offset);
+        return () -> fetch(asked, offset, bytesMax);
     }
 
     private MillraceException noPosition() {
@@ -296,8 +301,8 @@ final class PartitionFeed {
         owner.changed();
     }
 
-    private void fetch(long asked, long offset) {
-        FetchOptions options = new FetchOptions(settings.fetchBytesMax(), 1, settings.fetchWaitMax());
+    private void fetch(long asked, long offset, int bytesMax) {
+        FetchOptions options = new FetchOptions(bytesMax, 1, settings.fetchWaitMax());
         Futures.then(
                 reader.fetchEncoded(offset, options, settings.anyReplica())
                         .thenApply(answer -> new Answer(
@@ -327,8 +332,12 @@ final class PartitionFeed {
                 fetchedBytes += answer.batches().sizeBytes();
             }
         }
-        owner.changed(); // who waits for records first
-        proceed();
+        // Who waits for records hears first, and finds the next fetch taken care of.
+        Runnable step = next();
+        owner.changed();
+        if (step != null) {
+            step.run();
+        }
     }
 
     private synchronized boolean isOfAnotherTopic(Answer answer) {

@@ -235,6 +235,16 @@ class ConsumerTest {
     }
 
     @Test
+    void partitionsShareWhatMayBeFetchedAheadInAll() {
+        cluster.createTopic("orders", 2);
+        produce(FIRST, Collections.nCopies(6, "x".repeat(10_000)).toArray(String[]::new));
+        Consumer consumer = consumer(ConsumerSettings.DEFAULT.withBufferBytesMax(50_000), FIRST, SECOND);
+        for (int poll = 0; poll < 3; poll++) {
+            assertThat(consumer.poll(PATIENCE)).as("what fits into half of it").hasSize(2);
+        }
+    }
+
+    @Test
     void anOffsetThatIsNotThereIsResetAsThePolicySays() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(5));
