@@ -19,6 +19,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A connection without HTTP/2, for one stream: see {@code MessageService.GetLink}. */
@@ -28,6 +29,7 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
     private final FrameWriter writer;
     private final FrameAssembler frames;
     private final ByteBuffer incoming;
+    private final Executor callbacks;
     private final String identity;
     private final String method;
     private final Parser<A> parser;
@@ -39,6 +41,7 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
     /**
      * Begins to connect. By the loop's thread.
      *
+     * @param callbacks for the loop's thread
      * @param identity of the broker that is to answer there
      * @param method that the messages belong to
      * @param answers hears answers and the end, if this was established
@@ -47,6 +50,7 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
      */
     LinkWire(
             ChannelLoop loop,
+            Executor callbacks,
             InetSocketAddress address,
             String identity,
             String method,
@@ -56,6 +60,7 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
             CompletableFuture<Wire<M>> established)
             throws IOException {
         this.established = established;
+        this.callbacks = callbacks;
         this.identity = identity;
         this.method = method;
         this.parser = parser;
@@ -122,6 +127,11 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
     @Override
     public boolean isSent() {
         return true;
+    }
+
+    @Override
+    public Executor callbacks(Executor usual) {
+        return callbacks;
     }
 
     @Override

@@ -373,9 +373,12 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         @Override
         public void onNext(A message) {
             Pending<S> request;
+            Executor callbacks;
             synchronized (RequestStream.this) {
                 long id = kind.idOf().applyAsLong(message);
                 request = pending.remove(id);
+                // While more answers are to come, this thread has those to read.
+                callbacks = wire != null && pending.isEmpty() ? wire.callbacks(executor) : executor;
                 if (request != null) {
                     answeredId = Math.max(answeredId, id);
                     heardNanos = System.nanoTime();
@@ -388,7 +391,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
             if (kind.quick()) {
                 kind.answerTo().accept(message, request.answer());
             } else {
-                executor.execute(() -> kind.answerTo().accept(message, request.answer()));
+                callbacks.execute(() -> kind.answerTo().accept(message, request.answer()));
             }
         }
 

@@ -1,5 +1,7 @@
 package io.millrace.client;
 
+import java.util.concurrent.Executor;
+
 /**
  * What carries the messages of one stream to a broker, and its answers back to whoever opened it.
  *
@@ -14,6 +16,15 @@ interface Wire<M> {
 
     /** Whether anything may have reached the broker. */
     boolean isSent();
+
+    /**
+     * Who may tell the application of the answer that this thread has just brought.
+     *
+     * @param usual who does otherwise
+     */
+    default Executor callbacks(Executor usual) {
+        return usual;
+    }
 
     /** Nobody waits for answers any more. */
     void cancel(String why);

@@ -38,7 +38,11 @@ final class Wires implements AutoCloseable {
     /** If the broker does not say where its port is for so long, it would not answer anything else either. */
     private static final Duration QUESTION_TIMEOUT = Duration.ofSeconds(10);
 
+    /** A callback that blocks keeps the links waiting for one or two of these. */
+    private static final long RELIEF_MILLIS = 20;
+
     private final Executor executor;
+    private final InlineCallbacks callbacks;
     /** Since when nobody has answered at the port for links. */
     private final Map<HostPort, Long> silentSinceNanos = new ConcurrentHashMap<>();
 
@@ -48,6 +52,11 @@ final class Wires implements AutoCloseable {
     /** @param executor for what may block */
     Wires(Executor executor) {
         this.executor = executor;
+        this.callbacks = new InlineCallbacks(
+                executor,
+                CompletableFuture.delayedExecutor(RELIEF_MILLIS, TimeUnit.MILLISECONDS, Runnable::run),
+                this::relieve,
+                System::nanoTime);
     }
 
     /**
@@ -118,6 +127,7 @@ final class Wires implements AutoCloseable {
             try {
                 LinkWire<M, A> link = new LinkWire<>(
                         running,
+                        callbacks,
                         address,
                         where.getIdentity(),
                         name,
@@ -148,17 +158,24 @@ final class Wires implements AutoCloseable {
         }
         if (known == null) {
             try {
-                known = new ChannelLoop(ChannelLoop.Pastime.NONE, ChannelLoop.Tick.NONE, trouble -> LOG.atLevel(
+                known = new ChannelLoop(callbacks, ChannelLoop.Tick.NONE, trouble -> LOG.atLevel(
                                 trouble instanceof Error ? Level.ERROR : Level.DEBUG)
                         .setCause(trouble)
                         .log("A connection ends"));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
+            known.relieve(); // from now on it counts on being watched
             known.start(ClientThreads.named("millrace-client-links"));
             loop = known;
         }
         return known;
+    }
+
+    private synchronized void relieve() {
+        if (loop != null) {
+            loop.relieve();
+        }
     }
 
     /** Closes all links. */

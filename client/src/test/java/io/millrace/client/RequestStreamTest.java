@@ -163,6 +163,16 @@ class RequestStreamTest {
         assertThat(sum.join()).isEqualTo(3);
     }
 
+    /** Over a link, that is usually the very thread which is to read the second answer. */
+    @Test
+    void whoHearsOfTheOnlyAnswerMayWaitForAnother() throws InterruptedException {
+        CompletableFuture<ProduceResponse> second =
+                send(1, LONG).thenApply(first -> send(2, LONG).join());
+        answer(arrived.take(), 1);
+        answer(arrived.take(), 2);
+        assertThat(second.join().getBaseOffset()).isEqualTo(2);
+    }
+
     @Test
     void aFailedRequestEndsNothingElse() throws InterruptedException {
         CompletableFuture<ProduceResponse> failing = send(1, LONG);

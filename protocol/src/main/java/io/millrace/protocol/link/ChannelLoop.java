@@ -40,7 +40,7 @@ public final class ChannelLoop implements Closeable {
 
         boolean hasTask();
 
-        /** @param hasTime whether it may wait for a disk, too */
+        /** @param hasTime whether it may do what blocks, too, such as waiting for a disk */
         void goOn(boolean hasTime);
 
         /** Others are to do it: a channel needs the thread. */
@@ -101,8 +101,8 @@ public final class ChannelLoop implements Closeable {
     }
 
     /**
-     * Has a new thread look after the channels if the present one was away at the last call, and is still. To be called every few milliseconds, by one
-     * thread: until that begins, the thread waits for no disk. If the system has no thread to give, the place stays whose it is, and the next call tries again.
+     * Has a new thread look after the channels if the present one was away at the last call, and is still. To be called every few milliseconds while it is away, by one
+     * thread at a time: before the first call, it does nothing that blocks. If the system has no thread to give, the place stays whose it is, and the next call tries again.
      */
     public void relieve() {
         ThreadFactory factory = threads;
