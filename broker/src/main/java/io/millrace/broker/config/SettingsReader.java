@@ -351,6 +351,9 @@ final class SettingsReader {
                 intBetween("partition.waiting-fetches", 1, 10_000_000),
                 fetch,
                 durationBetween("partition.producer-expiry", Duration.ofMinutes(1), Duration.ofDays(3_650))
+                        .toMillis(),
+                intBetween("partition.proposal-requests", 1, 100_000),
+                durationBetween("partition.linger", Duration.ZERO, Duration.ofSeconds(1))
                         .toMillis());
     }
 

@@ -233,6 +233,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(HistoryKeeper.Event.class, this::onHistoryEvent)
                 .onMessageEquals(LookForRoom.INSTANCE, this::onLookForRoom)
                 .onMessageEquals(Writes.EarlyRoundOver.INSTANCE, this::onEarlyRoundOver)
+                .onMessageEquals(Writes.LingerOver.INSTANCE, this::onLingerOver)
                 .onMessage(ReplicaMessage.ApplyRetention.class, this::onApplyRetention)
                 .onMessageEquals(ReplicaMessage.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(ReplicaMessage.Relocate.class, this::onRelocate)
@@ -534,6 +535,12 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     private Behavior<ReplicaMessage> onProduceInTerm(PartitionCommand.ProduceInTerm message) {
         writes.write(message);
+        return this;
+    }
+
+    private Behavior<ReplicaMessage> onLingerOver() {
+        writes.propose();
+        writes.tellQueued();
         return this;
     }
 

@@ -10,6 +10,8 @@ package io.millrace.partition.replica;
  * @param waitingFetchesMax long polls; beyond it fetches are answered {@link PartitionReply.Overloaded}
  * @param fetchBytesMax in one answer, unless one batch alone is larger; larger wishes are cut to it
  * @param producerExpiryMillis what an idempotent producer wrote last is remembered for so long at least; can be changed while the replica runs
+ * @param proposalRequestsMax merged into one proposal
+ * @param lingerMillis a request waits so long for others to fill its proposal; 0: not at all
  */
 public record PartitionSettings(
         int queueBytesMax,
@@ -17,9 +19,11 @@ public record PartitionSettings(
         int proposalsInflightMax,
         int waitingFetchesMax,
         int fetchBytesMax,
-        long producerExpiryMillis) {
+        long producerExpiryMillis,
+        int proposalRequestsMax,
+        long lingerMillis) {
     public static final long PRODUCER_EXPIRY_USUAL = 24 * 3_600_000L;
 
     public static final PartitionSettings DEFAULT =
-            new PartitionSettings(32 << 20, 1 << 20, 4, 10_000, 1 << 20, PRODUCER_EXPIRY_USUAL);
+            new PartitionSettings(32 << 20, 1 << 20, 4, 10_000, 1 << 20, PRODUCER_EXPIRY_USUAL, 1_024, 0);
 }

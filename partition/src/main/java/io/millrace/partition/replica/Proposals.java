@@ -12,14 +12,15 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
  * Turns produce requests into proposals. While as many proposals as allowed are on their way, requests wait; when one
- * returns, all that wait go into the next one together, up to a size. So an idle partition adds no delay, and a busy one
- * makes large proposals.
+ * returns, all that wait go into the next one together, up to a size and a number. So an idle partition adds no delay, unless it is
+ * told to linger, and a busy one makes large proposals.
  */
 final class Proposals {
     /**
@@ -79,6 +80,7 @@ final class Proposals {
     /** Requests of one producer overtake each other on their way: these get a moment before they are refused. */
     private final ArrayDeque<Early> early = new ArrayDeque<>();
 
+    private long lingersUntilNanos;
     private long earlyRound;
     private long nextId = 1;
     private long queuedBytes;
@@ -98,8 +100,20 @@ final class Proposals {
             return false;
         }
         queuedBytes += size;
+        if (settings.lingerMillis() > 0 && waiting.isEmpty()) {
+            lingersUntilNanos = clockNanos.getAsLong() + TimeUnit.MILLISECONDS.toNanos(settings.lingerMillis());
+        }
         waiting.add(request);
         return true;
+    }
+
+    /** For how long what waits is still to wait for company before {@link #next} is asked; 0 if nothing waits, or enough for a whole proposal. */
+    long lingerNanos() {
+        boolean wantsMore = settings.lingerMillis() > 0
+                && !waiting.isEmpty()
+                && waiting.size() < settings.proposalRequestsMax()
+                && waiting.stream().mapToLong(Produce::sizeBytes).sum() < settings.proposalBytesMax();
+        return wantsMore ? Math.max(0, lingersUntilNanos - clockNanos.getAsLong()) : 0;
     }
 
     /**
@@ -123,6 +137,7 @@ final class Proposals {
         long offset = nextOffset;
         int size = 0;
         while (!waiting.isEmpty()
+                && merged.size() < settings.proposalRequestsMax()
                 && (merged.isEmpty() || size + waiting.peekFirst().sizeBytes() <= settings.proposalBytesMax())) {
             Produce request = waiting.removeFirst();
             WriteVerdict verdict = sequencing.decide(request, offset);

@@ -50,6 +50,11 @@ final class Writes {
         INSTANCE
     }
 
+    /** The same, for {@link #propose()}. */
+    enum LingerOver implements ReplicaMessage {
+        INSTANCE
+    }
+
     private final Replica replica;
     private final PartitionSettings settings;
     private final TimerScheduler<ReplicaMessage> timers;
@@ -122,7 +127,7 @@ final class Writes {
 
     /** Proposes what waits, as far as that is possible now. */
     void propose() {
-        while (replica.isServing() && !replica.isLogBehind()) {
+        while (replica.isServing() && !replica.isLogBehind() && !lingers()) {
             ProposalCounters before = proposals.counters();
             Optional<Proposal> next = proposals.next(nextOffset, replica.term(), sequencing);
             armEarlyTimer();
@@ -138,6 +143,15 @@ final class Writes {
                     proposal.payload().sizeBytes());
             propose(proposal);
         }
+    }
+
+    /** If so, {@link LingerOver} comes in time. */
+    private boolean lingers() {
+        long leftNanos = proposals.lingerNanos();
+        if (leftNanos > 0 && !timers.isTimerActive(LingerOver.INSTANCE)) {
+            timers.startSingleTimer(LingerOver.INSTANCE, Duration.ofNanos(leftNanos));
+        }
+        return leftNanos > 0;
     }
 
     /** The digest goes before the records, which must not be in the log without it. */

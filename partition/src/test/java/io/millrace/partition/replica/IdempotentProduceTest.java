@@ -244,7 +244,9 @@ class IdempotentProduceTest {
                     usual.proposalsInflightMax(),
                     usual.waitingFetchesMax(),
                     usual.fetchBytesMax(),
-                    shorter);
+                    shorter,
+                    usual.proposalRequestsMax(),
+                    usual.lingerMillis());
             group.wallClockMillis.addAndGet(2 * shorter);
             assertWritten(group.produceAs(ref(leader), 8, 0, 3, "f"), 5);
             assertThat(((SequenceRefused) group.produceAs(ref(leader), 7, 0, 2, "g")).verdict())

@@ -243,7 +243,7 @@ class PartitionActorTest {
     @Test
     void beyondTheQueueLimitProducesAreRefusedAtOnce() {
         PartitionSettings small =
-                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL);
+                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 0);
         try (ReplicaGroup group = group(small, 1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
@@ -254,6 +254,18 @@ class PartitionActorTest {
             assertThat(answers).hasAtLeastOneElementOfType(Overloaded.class);
             long produced = answers.stream().filter(Produced.class::isInstance).count();
             assertThat(group.readAll(leader)).hasSize((int) produced);
+        }
+    }
+
+    @Test
+    void aRequestThatLingersInVainIsWrittenAlone() {
+        PartitionSettings lingering =
+                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 200);
+        try (ReplicaGroup group = group(lingering, 1)) {
+            ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
+            long sentNanos = System.nanoTime();
+            assertThat(group.produce(leader, "a")).isInstanceOf(Produced.class);
+            assertThat(System.nanoTime() - sentNanos).isGreaterThanOrEqualTo(200_000_000);
         }
     }
 

@@ -22,8 +22,8 @@ class ProposalsTest {
 
     private long nowNanos;
     private final List<Long> commitNanos = new ArrayList<>();
-    private final Proposals proposals = new Proposals(
-            new PartitionSettings(1 << 20, 1 << 20, 3, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL),
+    private Proposals proposals = new Proposals(
+            new PartitionSettings(1 << 20, 1 << 20, 3, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 0),
             () -> nowNanos,
             commitNanos::add);
     private final WriteHistory history = new WriteHistory(Optional.empty());
@@ -75,6 +75,40 @@ class ProposalsTest {
 
     private void answered(Placed placed) {
         answers.add(placed.request().requestId() + " at " + placed.baseOffset() + (placed.repeated() ? " again" : ""));
+    }
+
+    private void lingerFiveMillis(int bytesMax, int requestsMax) {
+        proposals = new Proposals(
+                new PartitionSettings(
+                        1 << 20, bytesMax, 3, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, requestsMax, 5),
+                () -> nowNanos,
+                commitNanos::add);
+    }
+
+    @Test
+    void requestsLingerFromWhenTheFirstCame() {
+        lingerFiveMillis(1_000, 10);
+        offer(0, 1);
+        nowNanos += 2_000_000;
+        offer(1, 1);
+        assertThat(proposals.lingerNanos()).isEqualTo(3_000_000);
+        nowNanos += 4_000_000;
+        assertThat(proposals.lingerNanos()).isZero();
+        assertThat(propose().orElseThrow().nextOffset()).isEqualTo(2);
+        offer(2, 1);
+        assertThat(proposals.lingerNanos()).isEqualTo(5_000_000);
+        offer(3, 200);
+        assertThat(proposals.lingerNanos()).as("enough bytes").isZero();
+    }
+
+    @Test
+    void aProposalIsFullWithSoManyRequests() {
+        lingerFiveMillis(1_000, 2);
+        offer(0, 1);
+        offer(1, 1);
+        assertThat(proposals.lingerNanos()).isZero();
+        offer(2, 1);
+        assertThat(propose().orElseThrow().nextOffset()).isEqualTo(2);
     }
 
     @Test
@@ -217,7 +251,7 @@ class ProposalsTest {
     @Test
     void whateverBecomesOfARequestItsRoomInTheQueueIsFreedOnce() {
         Proposals small = new Proposals(
-                new PartitionSettings(1, 1 << 20, 2, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL),
+                new PartitionSettings(1, 1 << 20, 2, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 0),
                 () -> nowNanos,
                 commitNanos::add);
         for (int round = 0; round < 3; round++) {
