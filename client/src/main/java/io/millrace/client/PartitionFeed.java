@@ -302,9 +302,10 @@ final class PartitionFeed {
     }
 
     private void fetch(long asked, long offset, int bytesMax) {
-        FetchOptions options = new FetchOptions(bytesMax, 1, settings.fetchWaitMax());
+        FetchOptions options =
+                new FetchOptions(bytesMax, 1, settings.fetchWaitMax()).withAnyReplica(settings.anyReplica());
         Futures.then(
-                reader.fetchEncoded(offset, options, settings.anyReplica())
+                reader.fetchEncoded(offset, options)
                         .thenApply(answer -> new Answer(
                                 answer.getTopicId(),
                                 new FetchedBatches(partition, offset, answer.getRecordBatches()),

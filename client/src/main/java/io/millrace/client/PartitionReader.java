@@ -79,17 +79,13 @@ public final class PartitionReader {
      *     CORRUPT_BATCH if what came is not what was written
      */
     public CompletableFuture<FetchedRecords> fetch(long offset, FetchOptions options) {
-        return fetchEncoded(offset, options, false)
+        return fetchEncoded(offset, options)
                 .whenCompleteAsync((answer, failure) -> {}, calls.executor()) // who asks may do what he likes with it
                 .thenApply(answer -> decode(offset, answer));
     }
 
-    /**
-     * The batches as they are. What depends on them must not block, nor take long.
-     *
-     * @param anyReplica whether one that does not lead may answer
-     */
-    CompletableFuture<FetchResponse> fetchEncoded(long offset, FetchOptions options, boolean anyReplica) {
+    /** The batches as they are. What depends on them must not block, nor take long. */
+    CompletableFuture<FetchResponse> fetchEncoded(long offset, FetchOptions options) {
         FetchRequest request = FetchRequest.newBuilder()
                 .setTopic(partition.topic())
                 .setPartition(partition.partition())
@@ -98,9 +94,11 @@ public final class PartitionReader {
                 .setMinBytes(options.bytesMin())
                 .setMaxWaitMillis((int) options.waitMax().toMillis())
                 .setFormat(FetchRequest.Format.RECORD_BATCHES)
-                .setReadFrom(anyReplica ? ReadFrom.ANY_REPLICA : ReadFrom.LEADER)
+                .setReadFrom(options.anyReplica() ? ReadFrom.ANY_REPLICA : ReadFrom.LEADER)
+                .setLinearizable(options.linearizable())
                 .build();
-        Calls.Route route = anyReplica ? new Calls.Route.Replica(partition.topic(), partition.partition()) : leader();
+        Calls.Route route =
+                options.anyReplica() ? new Calls.Route.Replica(partition.topic(), partition.partition()) : leader();
         return call(Connections::fetch, request, route, options.waitMax());
     }
 

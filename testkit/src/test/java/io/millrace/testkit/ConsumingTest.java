@@ -6,6 +6,7 @@ import io.millrace.client.Admin;
 import io.millrace.client.Consumer;
 import io.millrace.client.ConsumerRecord;
 import io.millrace.client.ConsumerSettings;
+import io.millrace.client.FetchOptions;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.Producer;
 import io.millrace.client.ProducerRecord;
@@ -75,6 +76,25 @@ class ConsumingTest {
             List<ConsumerRecord> polled = consumer.poll(PATIENCE);
             assertThat(polled).as("after " + into.size()).isNotEmpty();
             into.addAll(polled);
+        }
+    }
+
+    /** Followers hear of a commit some milliseconds after the producer. */
+    @Test
+    void aLinearizableFetchOfAFollowerHasWhatWasJustAcknowledged() {
+        FetchOptions fresh = FetchOptions.DEFAULT
+                .withWaitMax(Duration.ZERO)
+                .withAnyReplica(true)
+                .withLinearizable(true);
+        try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
+                MillraceClient client = cluster.client();
+                Producer producer = client.producer()) {
+            client.admin().createTopic("orders", 1, 3);
+            for (int written = 1; written <= 20; written++) {
+                producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("x")));
+                assertThat(client.reader("orders", 0).fetch(0, fresh).join().records())
+                        .hasSize(written);
+            }
         }
     }
 
