@@ -61,7 +61,7 @@ final class GroupReading {
     private CompletableFuture<?> lastCommitBack = begunCommits;
     private final Map<GroupMembership.Owned, Long> leavingSinceNanos = new HashMap<>();
 
-    /** Partitions of which nothing is handled any more, and the commits that have to come before they go. */
+    /** Partitions that are revoked, and the commits that have to come before they go. */
     private record Leaving(Set<GroupMembership.Owned> partitions, CompletableFuture<?> commits, long sinceNanos) {}
 
     private final List<Leaving> leaving = new ArrayList<>();
@@ -113,8 +113,7 @@ final class GroupReading {
     void takeUp() {
         Set<TopicPartition> lost = member.takeLost();
         if (!lost.isEmpty()) {
-            leaving.clear(); // these are all that it had
-            lose(lost);
+            lose(notRevokedYet(lost));
         }
         letGo();
         beginNew();
@@ -160,23 +159,43 @@ final class GroupReading {
                 member.letGo(late);
             }
         }
-        if (!handledAll.isEmpty()) {
-            // Without them, whoever gets the partitions handles some records again.
-            CompletableFuture<?> commits = CompletableFuture.allOf(commitLast(names(handledAll)), begunCommits());
-            leaving.add(new Leaving(handledAll, commits, now));
+        try {
+            if (!handledAll.isEmpty()) {
+                beginToLeave(handledAll);
+            }
+        } finally {
+            letGoWhatIsCommitted();
+        }
+    }
+
+    /** The application is done with them after this; their commits may not be, without which the next owner handles some records again. */
+    private void beginToLeave(Set<GroupMembership.Owned> revoked) {
+        try {
+            revoke(names(revoked), HURRY);
+        } finally {
+            CompletableFuture<?> commits = begunCommits(); // the listener's too
+            leaving.add(new Leaving(revoked, commits, timers.nanoTime()));
             await(commits, HURRY);
         }
+    }
+
+    private void letGoWhatIsCommitted() {
         for (Leaving each : List.copyOf(leaving)) {
             if (each.commits().isDone()
-                    || now - each.sinceNanos() >= member.commitTimeout().toNanos()) {
+                    || timers.nanoTime() - each.sinceNanos()
+                            >= member.commitTimeout().toNanos()) {
                 leaving.remove(each);
-                try {
-                    revoke(names(each.partitions()));
-                } finally {
-                    member.letGo(each.partitions());
-                }
+                member.letGo(each.partitions());
             }
         }
+    }
+
+    /** The membership ends, and these were all it had. Returns those that the application still takes for its own. */
+    private Set<TopicPartition> notRevokedYet(Set<TopicPartition> all) {
+        Set<TopicPartition> rest = new HashSet<>(all);
+        leaving.forEach(each -> rest.removeAll(names(each.partitions())));
+        leaving.clear();
+        return rest;
     }
 
     private static Set<TopicPartition> names(Set<GroupMembership.Owned> partitions) {
@@ -185,14 +204,16 @@ final class GroupReading {
 
     private void lose(Set<TopicPartition> lost) {
         lost.forEach(this::forget);
-        listener.onLost(lost);
+        if (!lost.isEmpty()) {
+            listener.onLost(lost);
+        }
     }
 
-    private void revoke(Set<TopicPartition> revoked) {
+    private void revoke(Set<TopicPartition> revoked, Duration patience) {
+        await(commitLast(revoked), patience);
         try {
             listener.onRevoked(revoked);
         } finally {
-            await(begunCommits(), HURRY); // the listener may have begun some
             revoked.forEach(this::forget);
         }
     }
@@ -232,13 +253,11 @@ final class GroupReading {
             return;
         }
         assigned.forEach(partitions::end);
-        leaving.clear();
-        Set<TopicPartition> last = member.acting(); // also what is on its way out
+        Set<TopicPartition> last = notRevokedYet(member.acting()); // also what is on its way out
         last.addAll(assigned);
         try {
             if (!last.isEmpty()) {
-                await(commitLast(last), member.commitTimeout());
-                revoke(last);
+                revoke(last, member.commitTimeout());
             }
         } finally { // its listener may throw
             await(begunCommits(), member.commitTimeout()); // they need the membership

@@ -334,7 +334,7 @@ public final class Producer implements AutoCloseable {
                         .size();
             } catch (ExecutionException e) {
                 MillraceException failure = Futures.failure(e);
-                if (!failure.isRetriable() || left.isNegative()) {
+                if (!failure.isRetriable() || left.isNegative() || closed) {
                     throw failure;
                 }
                 calls.checkThatThereIsACluster(sinceNanos);

@@ -184,7 +184,8 @@ final class SendWindow {
         closed.clear();
         for (Sending sending : window) {
             if (sending.state != State.DECIDED) {
-                sending.maybeWritten |= sending.state == State.ON_ITS_WAY;
+                // What is numbered behind a batch that was not written cannot be.
+                sending.maybeWritten = !surelyNotWritten && (sending.maybeWritten || sending.state == State.ON_ITS_WAY);
                 sending.failure = new MillraceException(
                         FailureReason.CLOSED, "the producer was closed before the record was acknowledged", Map.of());
                 sending.state = State.DECIDED;

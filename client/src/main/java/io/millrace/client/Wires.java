@@ -39,10 +39,13 @@ final class Wires implements AutoCloseable {
     private static final Duration QUESTION_TIMEOUT = Duration.ofSeconds(10);
 
     /** A callback that blocks keeps the links waiting for one or two of these. */
-    private static final long RELIEF_MILLIS = 20;
+    private static final Duration RELIEF_INTERVAL = Duration.ofMillis(20);
 
     private final Executor executor;
     private final InlineCallbacks callbacks;
+    /** A thread of its own, which nothing of the application's can block. */
+    private final SystemTimers watch = new SystemTimers(Runnable::run);
+
     /** Since when nobody has answered at the port for links. */
     private final Map<HostPort, Long> silentSinceNanos = new ConcurrentHashMap<>();
 
@@ -53,10 +56,7 @@ final class Wires implements AutoCloseable {
     Wires(Executor executor) {
         this.executor = executor;
         this.callbacks = new InlineCallbacks(
-                executor,
-                CompletableFuture.delayedExecutor(RELIEF_MILLIS, TimeUnit.MILLISECONDS, Runnable::run),
-                this::relieve,
-                System::nanoTime);
+                executor, look -> watch.schedule(RELIEF_INTERVAL, look), this::relieve, System::nanoTime);
     }
 
     /**
@@ -182,6 +182,7 @@ final class Wires implements AutoCloseable {
     @Override
     public synchronized void close() {
         closed = true;
+        watch.close();
         if (loop != null) {
             loop.close();
         }

@@ -68,6 +68,7 @@ final class FakeGroups {
     private final List<Integer> waitsMillis = new ArrayList<>();
     private int heartbeatMillis = SESSION_MILLIS / 3;
     private boolean swallows;
+    private int swallowed = Integer.MAX_VALUE;
     private int withoutLeader;
     private String leaderless = "";
     private boolean instanceInUse;
@@ -86,7 +87,8 @@ final class FakeGroups {
 
     synchronized HeartbeatResponse heartbeat(HeartbeatRequest request) throws InterruptedException {
         waitsMillis.add(request.getMaxWaitMillis());
-        if (swallows) {
+        if (swallows && request.getMaxWaitMillis() == heartbeatMillis) {
+            swallowed = waitsMillis.size() - 1;
             swallows = false;
             while (true) {
                 wait(); // until its thread is interrupted
@@ -235,15 +237,14 @@ final class FakeGroups {
         heartbeatMillis = millis;
     }
 
-    /** The next heartbeat gets no answer; returns how many there were before it. */
-    synchronized int swallowOne() {
+    /** The next heartbeat that is to be held back gets no answer. */
+    synchronized void swallowOne() {
         swallows = true;
-        return waitsMillis.size();
     }
 
-    /** For how long each heartbeat was to be held back. */
-    synchronized List<Integer> waitsMillis() {
-        return List.copyOf(waitsMillis);
+    /** For how long that one, and each after it, was to be held back. */
+    synchronized List<Integer> waitsMillisFromTheSwallowed() {
+        return waitsMillis.stream().skip(swallowed).toList();
     }
 
     synchronized CommitOffsetsResponse commit(CommitOffsetsRequest request) {

@@ -418,6 +418,7 @@ class GroupConsumerTest {
                 },
                 records,
                 consumer);
+        fixture.timers.release(); // for its last commit
     }
 
     @Test
@@ -458,11 +459,9 @@ class GroupConsumerTest {
         try (MillraceClient impatient = fixture.client(Duration.ofMillis(100));
                 Consumer consumer = impatient.consumer(ConsumerSettings.DEFAULT.withGroup(MANUAL))) {
             consumer.subscribe(List.of("orders"));
-            pollUntil(() -> cluster.groups().waitsMillis().contains(50), new ArrayList<>(), consumer);
-            int answered = cluster.groups().swallowOne();
-            pollUntil(() -> cluster.groups().waitsMillis().size() > answered + 1, new ArrayList<>(), consumer);
-            assertThat(cluster.groups().waitsMillis().subList(answered, answered + 2))
-                    .containsExactly(50, 0);
+            cluster.groups().swallowOne();
+            pollUntil(() -> cluster.groups().waitsMillisFromTheSwallowed().size() > 1, new ArrayList<>(), consumer);
+            assertThat(cluster.groups().waitsMillisFromTheSwallowed()).startsWith(50, 0);
         }
     }
 

@@ -24,6 +24,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(30)
@@ -596,6 +597,23 @@ class ProducerTest {
         assertThat(cluster.metadataLog()).hasSize(3);
         assertThat(cluster.metadataLog().stream().map(line -> line.charAt(0)).distinct())
                 .hasSizeGreaterThan(1);
+    }
+
+    @Test
+    void aTopicThatIsCreatedLateIsWrittenToFromThenOn() {
+        Producer producer = fixture.client.producer();
+        assertThat(failureOf(producer.send(value("late", "a"))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
+        assertThat(failureOf(producer.send(value("late", "b").toPartition(0))).isOutcomeUnknown())
+                .isFalse();
+        cluster.createTopic("late", 1);
+        producer.sendSync(value("late", "c"));
+        assertThat(cluster.values("late", 0)).containsExactly("c");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1023, NONE", "1024, LZ4", "102400, LZ4", "102401, ZSTD"})
+    void automaticCompressionGoesBySize(int batchBytes, Compression codec) {
+        assertThat(BatchCompression.AUTO.forSize(batchBytes)).isEqualTo(codec);
     }
 
     @Test

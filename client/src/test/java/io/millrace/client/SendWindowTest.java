@@ -74,6 +74,15 @@ class SendWindowTest {
     }
 
     @Test
+    void whatIsAbandonedBehindABatchThatWasNotWrittenWasNotEither() {
+        add(2);
+        List<Sending> sent = sendAll();
+        window.failed(sent.get(0), failure(FailureReason.CORRUPT_BATCH));
+        window.abandon();
+        assertThat(decided()).hasSize(2).noneMatch(sending -> sending.failure().isOutcomeUnknown());
+    }
+
+    @Test
     void thoseBehindABatchThatWasNotWrittenGetNewNumbersWhenAllHaveEnded() {
         add(4);
         List<Sending> sent = sendAll();
