@@ -75,9 +75,7 @@ class GroupCommandsTest {
     }
 
     private static void write(ProcessCluster cluster) {
-        try (MillraceClient client = MillraceClient.builder()
-                        .bootstrap(String.join(",", cluster.addresses()))
-                        .build();
+        try (MillraceClient client = cluster.client();
                 Producer producer = client.producer()) {
             client.admin().createTopic("work", PARTITIONS, 1);
             for (int i = 0; i < RECORDS; i++) {
@@ -88,9 +86,7 @@ class GroupCommandsTest {
     }
 
     private static long total(ProcessCluster cluster) {
-        try (MillraceClient client = MillraceClient.builder()
-                .bootstrap(String.join(",", cluster.addresses()))
-                .build()) {
+        try (MillraceClient client = cluster.client()) {
             return client.admin().describeTopic("work").partitions().stream()
                     .mapToLong(partition -> partition.highWatermark().orElse(0))
                     .sum();

@@ -2,6 +2,7 @@ package io.millrace.cluster;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.client.MillraceClient;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -181,6 +182,11 @@ public final class ProcessCluster implements AutoCloseable {
         return IntStream.range(0, size)
                 .mapToObj(i -> "127.0.0.1:" + clientPorts[i])
                 .toList();
+    }
+
+    /** A new one, with the defaults. */
+    public MillraceClient client() {
+        return MillraceClient.builder().bootstrap(String.join(",", addresses())).build();
     }
 
     public void start(int id) throws IOException {

@@ -38,9 +38,7 @@ class RollingRestartTest {
                 new ProcessCluster(directory, 3, id -> "millrace.leader-balance.report-interval = 500 ms\n")) {
             cluster.startAll();
             try (Load load = new Load(cluster.addresses(), PARTITIONS, 3);
-                    MillraceClient client = MillraceClient.builder()
-                            .bootstrap(String.join(",", cluster.addresses()))
-                            .build()) {
+                    MillraceClient client = cluster.client()) {
                 AtomicBoolean reading = new AtomicBoolean(true);
                 Map<TopicPartition, Long> handled = new ConcurrentHashMap<>();
                 CompletableFuture<Void> reader = CompletableFuture.runAsync(

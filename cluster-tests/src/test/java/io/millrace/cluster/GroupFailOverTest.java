@@ -1,4 +1,4 @@
-package io.millrace.testkit;
+package io.millrace.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -17,11 +17,13 @@ import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.Membership;
 import io.millrace.protocol.v1.PartitionCommit;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A group outlives the broker that coordinates it. */
 class GroupFailOverTest {
@@ -52,11 +54,12 @@ class GroupFailOverTest {
     }
 
     @Test
-    void aCoordinatorThatStopsDuringARebalanceIsReplacedAndNothingIsLost() throws Exception {
-        try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
+    void aCoordinatorThatIsKilledDuringARebalanceIsReplacedAndNothingIsLost(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 3);
                 MillraceClient client = cluster.client()) {
+            cluster.startAll();
             client.admin().createTopic(TOPIC, 6, 3);
-            List<String> addresses = List.of(cluster.bootstrap().split(","));
+            List<String> addresses = cluster.addresses();
             ManagedChannel channel = channel(addresses.get(0));
             var groups = GroupServiceGrpc.newBlockingStub(channel);
             HeartbeatResponse a = groups.heartbeat(joining("a"));
@@ -79,7 +82,7 @@ class GroupFailOverTest {
             TopicDescription internal = client.admin().describeTopic("__groups");
             assertThat(internal.replicationFactor()).isEqualTo(3);
             int coordinator = internal.partitions().get(partition).leader().orElseThrow();
-            cluster.stopBroker(coordinator);
+            cluster.kill(coordinator);
             channel.shutdownNow();
             ManagedChannel other = channel(addresses.get(coordinator == 1 ? 1 : 0));
             groups = GroupServiceGrpc.newBlockingStub(other).withDeadlineAfter(60, TimeUnit.SECONDS);

@@ -1,0 +1,60 @@
+package io.millrace.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.MillraceClient;
+import io.millrace.client.Producer;
+import io.millrace.client.ProducerRecord;
+import io.millrace.client.RecordPosition;
+import io.millrace.protocol.Bytes;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A broker that runs out of memory ends at once ({@code -XX:+ExitOnOutOfMemoryError}): so it stays within its heap if it takes everything. */
+class BoundedMemoryTest {
+    private static final int CLIENTS = 200;
+    private static final int RECORDS = 4;
+    private static final Bytes LARGE = Bytes.wrap(new byte[512 * 1024]);
+
+    @Test
+    void twoHundredClientsPushTwiceTheBrokersHeapAtOnce(@TempDir Path directory) throws Exception {
+        String limits = "millrace.client { pending-bytes = 24 MiB, connection-bytes = 8 MiB, answer-bytes = 16 MiB }";
+        List<MillraceClient> clients = new ArrayList<>();
+        try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> limits)) {
+            cluster.start(1, "-Xmx200m");
+            cluster.awaitReady(1);
+            while (clients.size() < CLIENTS) {
+                clients.add(cluster.client());
+            }
+            clients.get(0).admin().createTopic("many", 1, 1);
+            List<Producer> producers =
+                    clients.stream().map(MillraceClient::producer).toList();
+            sendByEach(producers, 1, Bytes.utf8("connected")).forEach(CompletableFuture::join);
+
+            cluster.pause(1); // so that all of it is there at once, however slow the clients are
+            List<CompletableFuture<RecordPosition>> sent = sendByEach(producers, RECORDS, LARGE);
+            cluster.resume(1);
+
+            assertThat(sent.stream().map(each -> each.join().offset())).doesNotHaveDuplicates();
+            assertThat(clients.get(0).reader("many", 0).offsets().join().latest())
+                    .isEqualTo(CLIENTS * (1 + RECORDS));
+        } finally {
+            clients.forEach(MillraceClient::close);
+        }
+    }
+
+    private static List<CompletableFuture<RecordPosition>> sendByEach(
+            List<Producer> producers, int records, Bytes value) {
+        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        for (Producer producer : producers) {
+            for (int i = 0; i < records; i++) {
+                sent.add(producer.send(ProducerRecord.of("many", value).toPartition(0)));
+            }
+        }
+        return sent;
+    }
+}

@@ -1,0 +1,69 @@
+package io.millrace.testkit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.broker.group.assign.Assignor;
+import io.millrace.broker.group.assign.Sharing;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.client.Consumer;
+import io.millrace.client.ConsumerSettings;
+import io.millrace.client.GroupSettings;
+import io.millrace.client.MillraceClient;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** An assignor on the brokers' class path, as a user would bring one. */
+@Timeout(120)
+public class OwnAssignorTest {
+    private static final int PARTITIONS = 4;
+
+    /** Gives everything to the member whose rack comes first in the alphabet, as none of the broker's would. */
+    public static final class ToTheRack implements Assignor {
+        @Override
+        public String name() {
+            return "first-rack";
+        }
+
+        @Override
+        public Map<String, Set<PartitionKey>> assign(Sharing sharing) {
+            Sharing.Member first = Collections.min(sharing.members(), Comparator.comparing(Sharing.Member::rack));
+            return sharing.members().stream()
+                    .collect(Collectors.toMap(
+                            Sharing.Member::id,
+                            member ->
+                                    member.equals(first) ? sharing.partitions().keySet() : Set.of()));
+        }
+    }
+
+    @Test
+    void isFoundByItsNameAndKnowsTheMembersRacks() {
+        try (EmbeddedCluster cluster = EmbeddedCluster.start(1);
+                MillraceClient client = cluster.client()) {
+            client.admin().createTopic("orders", PARTITIONS, 1);
+            Consumer far = memberIn("b", client);
+            while (far.assignment().size() < PARTITIONS) {
+                far.poll(Duration.ofMillis(20));
+            }
+            Consumer near = memberIn("a", client);
+            while (near.assignment().size() < PARTITIONS) {
+                far.poll(Duration.ofMillis(20));
+                near.poll(Duration.ofMillis(20));
+            }
+            assertThat(far.assignment()).isEmpty();
+        }
+    }
+
+    private static Consumer memberIn(String rack, MillraceClient client) {
+        Consumer consumer = client.consumer(ConsumerSettings.DEFAULT.withGroup(
+                GroupSettings.of("readers").withAssignor("first-rack").withRack(rack)));
+        consumer.subscribe(List.of("orders"));
+        return consumer;
+    }
+}
