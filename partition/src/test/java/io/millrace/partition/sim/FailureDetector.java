@@ -25,9 +25,9 @@ final class FailureDetector {
         this.random = random;
     }
 
-    /** Until this member relies on others, or on nobody. */
+    /** Until this member relies on others, or on nobody. A sole voter relies on nobody, and may still await a learner. */
     void watch(Shell sleeper, Set<NodeId> nodes) {
-        if (!nodes.isEmpty()) {
+        if (!nodes.isEmpty() || !sleeper.core().awaited().isEmpty()) {
             sleeps++;
             Map<NodeId, Integer> lives = new TreeMap<>();
             nodes.forEach(node -> lives.put(node, member(node).lives()));

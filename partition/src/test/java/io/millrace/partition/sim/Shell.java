@@ -85,6 +85,7 @@ final class Shell implements LogWriter.Listener {
     private long timersArmed;
     private long journalMicrosMax = 4_000;
     private Set<NodeId> watched = Set.of();
+    private Set<NodeId> awaited = Set.of();
 
     /** @param start what the log begins with, if it does not with its first entry */
     Shell(
@@ -331,8 +332,9 @@ final class Shell implements LogWriter.Listener {
             role = change.role();
             leader = change.leader();
         });
-        if (!watched.equals(core.watched())) {
+        if (!watched.equals(core.watched()) || !awaited.equals(core.awaited())) {
             watched = core.watched();
+            awaited = core.awaited();
             world.failureDetector.watch(this, watched);
         }
         world.trace.at(member.id, input, standing());
