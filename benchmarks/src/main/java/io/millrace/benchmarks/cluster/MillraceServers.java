@@ -10,7 +10,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The quickstart's three brokers, with its settings: those that a user has who changes nothing. */
+/** The quickstart's three brokers, with its settings for brokers that share a machine ({@code bin/lib/quickstart.sh}). */
 final class MillraceServers implements Servers {
     private final Path home;
     private final Path directory;
