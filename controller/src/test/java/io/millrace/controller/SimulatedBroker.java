@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
@@ -52,6 +53,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
 
     private final Map<Integer, Long> reachedMillis = new HashMap<>();
     private final Map<SimulatedGroup, Told> targets = new HashMap<>();
+    private final Set<MetadataCommand.PartitionReassigned> reportedMoves = new LinkedHashSet<>();
     /** Until when, by the number of the command. */
     private final Map<Long, Long> held = new TreeMap<>();
 
@@ -100,6 +102,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
         if (again) {
             register();
+            repeatOldReports();
             reportMoves();
             reportLoad();
         }
@@ -325,6 +328,25 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
                                 .equals(Optional.of(Set.copyOf(wish.target().get()))))
                 .ifPresent(wish -> done.add(new MetadataCommand.PartitionReassigned(
                         name.topic(), name.topicId(), name.partition(), wish.index()))));
+        reportedMoves.addAll(done);
+        report(done);
+    }
+
+    /** A report may arrive twice and late: here at the worst moment, when its partition is to move again. */
+    private void repeatOldReports() {
+        List<MetadataCommand.PartitionReassigned> overtaken = reportedMoves.stream()
+                .filter(done -> metadata.topic(done.topic())
+                        .filter(topic -> topic.id() == done.topicId())
+                        .flatMap(topic -> topic.reassignment(done.partition()))
+                        .filter(wish ->
+                                wish.index() > done.index() && wish.target().isPresent())
+                        .isPresent())
+                .toList();
+        overtaken.forEach(reportedMoves::remove);
+        report(overtaken);
+    }
+
+    private void report(List<MetadataCommand.PartitionReassigned> done) {
         if (!done.isEmpty()) {
             askController(new ControllerCommand.CompleteReassignments(done, 1_000, NoReplies.REF));
         }
