@@ -607,8 +607,8 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.6</version>
         <configuration>
-          <!-- Parallelism: with 1, the default on two cores, every CompletableFuture.*Async starts a thread. -->
-          <argLine>@{argLine} -Xmx${test.heap} ${test.compiler} -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}/tmp"</argLine>
+          <!-- Parallelism: with 1, the default on two cores, every CompletableFuture.*Async starts a thread. The collector: simulations want throughput. -->
+          <argLine>@{argLine} -Xmx${test.heap} -XX:+UseParallelGC ${test.compiler} -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}/tmp"</argLine>
           <forkCount>${test.processes}</forkCount>
           <trimStackTrace>false</trimStackTrace>
           <redirectTestOutputToFile>true</redirectTestOutputToFile>
