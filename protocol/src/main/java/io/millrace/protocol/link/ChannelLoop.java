@@ -25,19 +25,6 @@ import org.jspecify.annotations.Nullable;
 public final class ChannelLoop implements Closeable {
     /** What the thread does while no channel needs it. Called by that thread only. */
     public interface Pastime {
-        Pastime NONE = new Pastime() {
-            @Override
-            public boolean hasTask() {
-                return false;
-            }
-
-            @Override
-            public void goOn(boolean hasTime) {}
-
-            @Override
-            public void giveAway() {}
-        };
-
         boolean hasTask();
 
         /** @param hasTime whether it may do what blocks, too, such as waiting for a disk */
