@@ -4,6 +4,7 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.log.FileSlice;
 import io.millrace.partition.raft.Entry;
+import io.millrace.partition.raft.EntryType;
 import io.millrace.partition.raft.ReadOutcome;
 import io.millrace.partition.replica.PartitionCommand.AbandonFetch;
 import io.millrace.partition.replica.PartitionCommand.Fetch;
@@ -77,6 +78,8 @@ final class Reads {
     private final LoadMeter load;
     private final WaitingFetches waiting;
     private final FreshReads fresh;
+    /** As it was when those that wait heard of it last. */
+    private long commitIndex;
 
     Reads(
             ActorContext<ReplicaMessage> actor,
@@ -113,8 +116,31 @@ final class Reads {
 
     /** There may be more to read. */
     void committed() {
-        fresh.committed(replica.offsets().commitIndex(), this::serve);
-        waiting.takeAll(this::serve);
+        long before = commitIndex;
+        commitIndex = replica.offsets().commitIndex();
+        // Before others begin to wait: they have seen what is new.
+        waiting.takeSatisfied(waiting.isAnyWaitingForMuch() ? bytesAfter(before) : Long.MAX_VALUE, this::serve);
+        fresh.committed(commitIndex, this::serve);
+    }
+
+    /** Of the records that are committed after this entry; as much as can be if memory does not tell. */
+    private long bytesAfter(long index) {
+        if (index >= commitIndex) {
+            return 0;
+        }
+        if (index + 1 < replica.log().firstIndex()) {
+            return Long.MAX_VALUE;
+        }
+        var read = replica.log()
+                .read(index + 1, commitIndex, settings.fetchBytesMax())
+                .toCompletableFuture();
+        List<Entry> entries = read.isDone() && !read.isCompletedExceptionally() ? read.join() : List.of();
+        return entries.size() < commitIndex - index
+                ? Long.MAX_VALUE
+                : entries.stream()
+                        .filter(entry -> entry.type() == EntryType.DATA)
+                        .mapToLong(entry -> entry.payload().sizeBytes())
+                        .sum();
     }
 
     void indexAnswered(long readId, ReadOutcome outcome) {
@@ -318,7 +344,7 @@ final class Reads {
                             batches,
                             replica.log().startOffset(),
                             replica.offsets().highWatermark()));
-        } else if (!waiting.add(fetch)) {
+        } else if (!waiting.add(fetch, Math.min(fetch.minBytes(), maxBytes(fetch)) - (long) batches.sizeBytes())) {
             answer(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.waitingFetchesMax()));
         }
     }

@@ -4,6 +4,8 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.replica.PartitionCommand.Fetch;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,7 +18,17 @@ import java.util.function.LongSupplier;
 final class WaitingFetches {
     record Key(long requestId, ActorRef<PartitionReply> replyTo) {}
 
-    private record Waiting(Fetch fetch, long deadlineMillis) {}
+    private static final class Waiting {
+        final Fetch fetch;
+        final long deadlineMillis;
+        long missingBytes;
+
+        Waiting(Fetch fetch, long deadlineMillis, long missingBytes) {
+            this.fetch = fetch;
+            this.deadlineMillis = deadlineMillis;
+            this.missingBytes = missingBytes;
+        }
+    }
 
     private final TimerScheduler<ReplicaMessage> timers;
     private final LongSupplier monotonicMillis;
@@ -35,20 +47,24 @@ final class WaitingFetches {
         this.timedOut = timedOut;
     }
 
-    /** Whether there was room. */
-    boolean add(Fetch fetch) {
+    /**
+     * Whether there was room.
+     *
+     * @param missingBytes with less than this there is no need to look at it again
+     */
+    boolean add(Fetch fetch, long missingBytes) {
         if (waiting.size() >= max) {
             return false;
         }
         Key key = new Key(fetch.requestId(), fetch.replyTo());
-        waiting.put(key, new Waiting(fetch, monotonicMillis.getAsLong() + fetch.maxWaitMillis()));
+        waiting.put(key, new Waiting(fetch, monotonicMillis.getAsLong() + fetch.maxWaitMillis(), missingBytes));
         timers.startSingleTimer(key, timedOut.apply(key), Duration.ofMillis(fetch.maxWaitMillis()));
         return true;
     }
 
     /** One whose time is over: it waits no longer, whatever it gets. */
     Optional<Fetch> take(Key key) {
-        return Optional.ofNullable(waiting.remove(key)).map(found -> withWait(found.fetch(), 0));
+        return Optional.ofNullable(waiting.remove(key)).map(found -> withWait(found.fetch, 0));
     }
 
     /** Nobody waits for this one any more. */
@@ -59,17 +75,36 @@ final class WaitingFetches {
         }
     }
 
-    /** All of them, each with the rest of its time. They may be added again meanwhile. */
+    /** Whether any would not be content with whatever comes next. */
+    boolean isAnyWaitingForMuch() {
+        return waiting.values().stream().anyMatch(one -> one.missingBytes > 1);
+    }
+
+    /** All of them, as {@link #takeSatisfied}. */
     void takeAll(Consumer<Fetch> each) {
+        takeSatisfied(Long.MAX_VALUE, each);
+    }
+
+    /** Those that lack nothing now that there are so many bytes more, each with the rest of its time. They may be added again meanwhile. */
+    void takeSatisfied(long moreBytes, Consumer<Fetch> each) {
         if (waiting.isEmpty()) {
             return;
         }
-        List<Waiting> taken = List.copyOf(waiting.values());
-        waiting.keySet().forEach(timers::cancel);
-        waiting.clear();
+        List<Waiting> taken = new ArrayList<>();
+        for (Iterator<Map.Entry<Key, Waiting>> all = waiting.entrySet().iterator(); all.hasNext(); ) {
+            Map.Entry<Key, Waiting> next = all.next();
+            Waiting one = next.getValue();
+            if (one.missingBytes > moreBytes) {
+                one.missingBytes -= moreBytes;
+            } else {
+                timers.cancel(next.getKey());
+                taken.add(one);
+                all.remove();
+            }
+        }
         long now = monotonicMillis.getAsLong();
         for (Waiting one : taken) {
-            each.accept(withWait(one.fetch(), Math.max(0, one.deadlineMillis() - now)));
+            each.accept(withWait(one.fetch, Math.max(0, one.deadlineMillis - now)));
         }
     }
 

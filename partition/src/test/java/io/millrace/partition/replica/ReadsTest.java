@@ -96,6 +96,26 @@ class ReadsTest {
     }
 
     @Test
+    void whoWaitsForMuchIsAnsweredWithTheCommitThatMakesItEnough() {
+        try (ReplicaGroup group = group(1)) {
+            ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
+            group.produce(leader, "a");
+            int batchBytes = ReplicaGroup.batch("a").sizeBytes();
+            TestProbe<PartitionReply> probe = kit.createTestProbe();
+            leader.tell(new PartitionCommand.Fetch(5, 0, 1 << 20, 5 * batchBytes, 60_000, probe.getRef()));
+            leader.tell(new PartitionCommand.Fetch(3, 0, 1 << 20, 3 * batchBytes, 60_000, probe.getRef()));
+            leader.tell(new PartitionCommand.Fetch(2, 0, 2 * batchBytes, 1 << 20, 60_000, probe.getRef()));
+            for (int i = 0; i < 5; i++) {
+                group.produce(leader, "a");
+            }
+            assertThat(probe.receiveSeveralMessages(3, ReplicaGroup.PATIENCE))
+                    .map(Fetched.class::cast)
+                    .allSatisfy(fetched ->
+                            assertThat(ReplicaGroup.records(fetched.batches())).hasSize((int) fetched.requestId()));
+        }
+    }
+
+    @Test
     void aLongPollAtAFollowerIsWokenWhenItHearsOfTheCommit() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
