@@ -184,7 +184,8 @@ public final class Consumer implements AutoCloseable {
      * Reads these topics, and no others from now on, together with the other members of the group: each partition is one member's. It joins
      * the group in the background; partitions come, and may go again, during {@link #poll} or {@link #forEach}, and begin where the
      * group has committed, or as {@link ConsumerSettings#reset} says. Called again, it changes what is read: partitions of topics that
-     * stay do not pause. A topic that does not exist yet is read when it does.
+     * stay do not pause. A topic that does not exist yet is read when it does. If the group refuses a change (a name or pattern that
+     * cannot be), {@link #poll} or {@link #forEach} says so once, and what was read before still is.
      *
      * @throws IllegalStateException if the settings name no group, or partitions were assigned
      */
@@ -558,7 +559,7 @@ public final class Consumer implements AutoCloseable {
 
     /**
      * Commits how far this consumer has come: everything that was polled, or that the workers of {@link #forEach} have handled.
-     * Waits until it is committed.
+     * Waits until it is committed. While the consumer is being closed, what was polled last does not count, as {@link #close} says.
      *
      * @throws MillraceException UNKNOWN_MEMBER, FENCED_MEMBER_EPOCH and PARTITION_NOT_OWNED, if the group has given partitions to others, or
      *     what any call may fail with
@@ -572,7 +573,10 @@ public final class Consumer implements AutoCloseable {
         Futures.await(committed);
     }
 
-    /** Commits these: of each partition, the offset of the next record to handle. Otherwise as {@link #commitSync()}. */
+    /**
+     * Commits these: of each partition, the offset of the next record to handle. One that is lower than what the group has committed counts only
+     * after a {@link #seek}: else it is taken for a commit that was overtaken, and succeeds without effect. Otherwise as {@link #commitSync()}.
+     */
     public void commitSync(Map<TopicPartition, Long> offsets) {
         Futures.await(requireGroup().commit(Map.copyOf(offsets)));
     }

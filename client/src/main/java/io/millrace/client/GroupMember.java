@@ -69,6 +69,10 @@ final class GroupMember {
 
     private @Nullable GroupMembership membership;
     private @Nullable Subscription subscription;
+    /** The last that the coordinator has answered to; null before the first. */
+    private @Nullable Subscription accepted;
+    /** Why the one after that was not taken: the application has not heard. */
+    private @Nullable MillraceException refusal;
     /** Not told to the coordinator yet. */
     private boolean subscriptionIsNew;
 
@@ -118,6 +122,7 @@ final class GroupMember {
             subscription = what;
             subscriptionIsNew = true;
             failure = null;
+            refusal = null;
             polledNanos = timers.nanoTime();
             if (membership == null) {
                 join();
@@ -218,6 +223,13 @@ final class GroupMember {
         heartbeat();
     }
 
+    /** Once: why it reads what it did before, and not what it was told to since. Null if it does. */
+    synchronized @Nullable MillraceException takeRefusal() {
+        MillraceException taken = refusal;
+        refusal = null;
+        return taken;
+    }
+
     /** What keeps it from taking part; null if nothing does. */
     synchronized @Nullable MillraceException failure() {
         return failure;
@@ -233,6 +245,7 @@ final class GroupMember {
     private void heartbeat() {
         HeartbeatRequest request;
         GroupMembership member;
+        Subscription what;
         long mine;
         long sentNanos = timers.nanoTime();
         CompletableFuture<Boolean> ended = new CompletableFuture<>();
@@ -240,7 +253,7 @@ final class GroupMember {
         Duration lateness;
         synchronized (this) {
             member = membership;
-            Subscription what = subscription;
+            what = subscription;
             if (member == null || what == null) {
                 return;
             }
@@ -283,8 +296,8 @@ final class GroupMember {
         }
         Futures.then(
                 beat(request, wait, lateness).whenComplete((answer, thrown) -> ended.complete(true)),
-                answer -> answered(mine, member, answer, sentNanos),
-                trouble -> troubled(mine, member, trouble));
+                answer -> answered(mine, member, request.hasMembership() ? what : null, answer, sentNanos),
+                trouble -> troubled(mine, member, what, trouble));
     }
 
     /**
@@ -325,13 +338,18 @@ final class GroupMember {
                 .build();
     }
 
-    private void answered(long mine, GroupMembership member, HeartbeatResponse answer, long sentNanos) {
+    /** @param told null if the heartbeat said nothing of it */
+    private void answered(
+            long mine, GroupMembership member, @Nullable Subscription told, HeartbeatResponse answer, long sentNanos) {
         boolean isLast;
         synchronized (this) {
             if (member != membership) {
                 return;
             }
             troubles = 0;
+            if (told != null && (accepted == null || told.equals(subscription))) {
+                accepted = told;
+            }
             aliveSinceNanos = Math.max(aliveSinceNanos, sentNanos);
             heartbeatInterval = Duration.ofMillis(answer.getHeartbeatIntervalMillis());
             sessionTimeout = Duration.ofMillis(answer.getSessionTimeoutMillis());
@@ -353,7 +371,7 @@ final class GroupMember {
         }
     }
 
-    private void troubled(long mine, GroupMembership member, MillraceException trouble) {
+    private void troubled(long mine, GroupMembership member, Subscription meant, MillraceException trouble) {
         Duration pause;
         synchronized (this) {
             if (member != membership) {
@@ -368,6 +386,11 @@ final class GroupMember {
             if (fenced) {
                 lose();
                 join();
+            } else if (isOfSubscription(trouble) && accepted != null && !meant.equals(accepted)) {
+                if (meant.equals(subscription)) {
+                    subscription = accepted;
+                    refusal = trouble;
+                }
             } else if (!trouble.isRetriable() || trouble.reason() == FailureReason.CLOSED) {
                 lose();
                 failure = trouble;
@@ -377,6 +400,11 @@ final class GroupMember {
         }
         changed.run();
         timers.schedule(pause, this::heartbeat);
+    }
+
+    private static boolean isOfSubscription(MillraceException trouble) {
+        return trouble.reason() == FailureReason.INVALID_REQUEST
+                || trouble.reason() == FailureReason.INVALID_TOPIC_NAME;
     }
 
     /** Rule 5. */
@@ -482,24 +510,28 @@ final class GroupMember {
     /**
      * Succeeds with true; fails with the first refusal, if any partition was refused and that will not pass.
      *
+     * @param memberId as it was when the application came so far: a later membership must not answer for it
      * @param mayGoBack whether an offset that is lower than the one committed before counts
      * @param persists whether it is tried again while a partition has no leader
      */
-    CompletableFuture<Boolean> commit(Map<TopicPartition, Long> handled, boolean mayGoBack, boolean persists) {
+    CompletableFuture<Boolean> commit(
+            Map<TopicPartition, Long> handled, String memberId, boolean mayGoBack, boolean persists) {
         CommitOffsetsRequest.Builder request =
                 CommitOffsetsRequest.newBuilder().setGroup(settings.group()).setAllowBack(mayGoBack);
         List<PartitionCommit> offsets = new ArrayList<>(handled.size());
         synchronized (this) {
             GroupMembership member = membership;
             Map<TopicPartition, Long> topicIds = new HashMap<>();
+            if (subscription != null && (member == null || !member.memberId().equals(memberId) || !lost.isEmpty())) {
+                return CompletableFuture.failedFuture(new MillraceException(
+                        FailureReason.UNKNOWN_MEMBER,
+                        "not committed: this consumer has lost its place in " + settings.group()
+                                + ", and others may have read on; poll to take part again",
+                        Map.of("group", settings.group())));
+            }
             if (member != null) {
                 request.setMemberId(member.memberId()).setMemberEpoch(member.epoch());
                 member.acting().forEach(owned -> topicIds.put(owned.partition(), owned.topicId()));
-            } else if (subscription != null) {
-                return CompletableFuture.failedFuture(new MillraceException(
-                        FailureReason.UNKNOWN_MEMBER,
-                        "this consumer is no member of " + settings.group() + " just now",
-                        Map.of("group", settings.group())));
             }
             handled.forEach((partition, offset) -> offsets.add(PartitionCommit.newBuilder()
                     .setTopic(partition.topic())
@@ -560,6 +592,8 @@ final class GroupMember {
             joined = joining;
             membership = null;
             subscription = null;
+            accepted = null;
+            refusal = null;
             lost.clear();
             beat++;
         }

@@ -109,15 +109,29 @@ final class GroupReading {
         return subscribed ? member.failure() : null;
     }
 
-    /** What the group has decided meanwhile. */
+    /**
+     * What the group has decided meanwhile.
+     *
+     * @throws MillraceException once, if it has refused another subscription
+     */
     void takeUp() {
+        takeUpLoss();
+        letGo();
+        beginNew();
+        commitWhenDue();
+        MillraceException refusal = member.takeRefusal();
+        if (refusal != null) {
+            throw refusal.rethrown();
+        }
+    }
+
+    /** Returns the partitions that were lost. */
+    private Set<TopicPartition> takeUpLoss() {
         Set<TopicPartition> lost = member.takeLost();
         if (!lost.isEmpty()) {
             lose(notRevokedYet(lost));
         }
-        letGo();
-        beginNew();
-        commitWhenDue();
+        return lost;
     }
 
     private void forget(TopicPartition partition) {
@@ -253,9 +267,11 @@ final class GroupReading {
             return;
         }
         assigned.forEach(partitions::end);
-        Set<TopicPartition> last = notRevokedYet(member.acting()); // also what is on its way out
-        last.addAll(assigned);
         try {
+            Set<TopicPartition> lost = takeUpLoss();
+            Set<TopicPartition> last = notRevokedYet(member.acting()); // also what is on its way out
+            last.addAll(assigned);
+            last.removeAll(lost);
             if (!last.isEmpty()) {
                 revoke(last, member.commitTimeout());
             }
@@ -339,11 +355,12 @@ final class GroupReading {
         boolean mayGoBack = !back.isEmpty() || offsets.keySet().stream().anyMatch(shortened::containsKey);
         CompletableFuture<?> before = mayGoBack ? begunCommits : lastCommitBack;
         long begunNanos = timers.nanoTime();
+        String memberId = member.memberId();
         CompletableFuture<Boolean> done = before.handle((earlier, thrown) -> true)
                 .thenCompose(earlier -> timers.nanoTime() - begunNanos
                                 > EARLIER_COMMITS_MAX * member.commitTimeout().toNanos()
                         ? CompletableFuture.failedFuture(notInTime())
-                        : member.commit(offsets, mayGoBack, persists))
+                        : member.commit(offsets, memberId, mayGoBack, persists))
                 .whenComplete((committed, thrown) -> {
                     if (thrown == null) {
                         back.forEach(sought::remove);

@@ -5,7 +5,8 @@ import java.util.Set;
 
 /**
  * Hears which partitions a member of a group is given and has to let go of. Called by the thread that polls or runs
- * {@link Consumer#forEach}; partitions that stay are not mentioned, and do not pause.
+ * {@link Consumer#forEach}; partitions that stay are not mentioned, and pause only for as long as it takes. A {@code commitSync} in it waits for partitions without
+ * a leader; {@code commitAsync} does not, and is made before the partitions go all the same.
  */
 public interface RebalanceListener {
     /** Does nothing. */

@@ -101,6 +101,9 @@ final class FakeGroups {
         if (instanceInUse) {
             throw FakeCluster.error(Status.Code.FAILED_PRECONDITION, ErrorReason.INSTANCE_ID_IN_USE, null, Map.of());
         }
+        if (request.getMembership().getPattern().equals("(")) {
+            throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, null, Map.of());
+        }
         boolean joins = member == null;
         if (member == null) {
             member = new Member();

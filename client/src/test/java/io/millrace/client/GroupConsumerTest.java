@@ -568,6 +568,104 @@ class GroupConsumerTest {
         assertThat(records.subList(5, 7).stream().map(ConsumerRecord::offset)).containsExactly(3L, 4L);
     }
 
+    /** It has joined again in the background, and has the partition again; but the application is still at its old records. */
+    @Test
+    void whoWasTakenForDeadCommitsNothingUntilItHasHeardOfIt() {
+        Consumer frozen = hasCommittedTenAndGoneBackToTwo();
+        cluster.groups().expireAll();
+        pollUntil(() -> cluster.groups().members() == 1, new ArrayList<>());
+
+        assertThatThrownBy(() -> frozen.commitSync(Map.of(new TopicPartition("orders", 0), 3L)))
+                .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
+                        .isEqualTo(FailureReason.UNKNOWN_MEMBER));
+        assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
+    }
+
+    @Test
+    void whoIsClosedAfterItWasTakenForDeadHearsThatItsPartitionsAreLost() {
+        cluster.createTopic("orders", 1);
+        Consumer consumer = consumer(MANUAL);
+        consumer.subscribe(List.of("orders"), listener("one"));
+        pollUntil(() -> heard.size() == 1, new ArrayList<>(), consumer);
+        cluster.groups().expireAll();
+        pollUntil(() -> cluster.groups().members() == 1, new ArrayList<>());
+        consumer.close();
+        assertThat(heard).containsExactly("one + [0]", "one lost [0]");
+    }
+
+    /** Rule 3: others may have its partitions by then. */
+    @Test
+    void whoHasHadNoAnswerForASessionHandsOutNothingUntilItHasOne() {
+        cluster.createTopic("orders", 1);
+        produce("orders", 1, 2);
+        Consumer consumer = fixture.client.consumer(
+                ConsumerSettings.DEFAULT.withGroup(MANUAL).withPollRecordsMax(1));
+        consumer.subscribe(List.of("orders"));
+        List<ConsumerRecord> records = new ArrayList<>();
+        pollUntil(() -> records.size() == 1, records, consumer);
+        synchronized (cluster.groups()) { // which answers nothing meanwhile
+            fixture.timers.pass(Duration.ofSeconds(31));
+            assertThat(consumer.poll(Duration.ofMillis(20))).isEmpty();
+        }
+        consumer.subscribe(List.of("orders")); // so that a heartbeat goes at once
+        pollUntil(() -> records.size() == 2, records, consumer);
+    }
+
+    /** Rule 4. */
+    @Test
+    void aPartitionWhoseWorkerTakesTooLongIsLostAndTheOtherStays() {
+        cluster.createTopic("orders", 2);
+        produce("orders", 2, 2);
+        CountDownLatch begun = new CountDownLatch(2);
+        CountDownLatch release = new CountDownLatch(1);
+        Consumer first = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(10)));
+        first.subscribe(List.of("orders"), listener("first"));
+        CompletableFuture<Void> running =
+                CompletableFuture.runAsync(() -> first.forEach(WorkerSettings.DEFAULT.withWorkers(2), record -> {
+                    begun.countDown();
+                    release.await();
+                }));
+        pollUntil(() -> begun.getCount() == 0, new ArrayList<>());
+        Consumer second = consumer(MANUAL);
+        second.subscribe(List.of("orders"));
+        pollUntil(() -> first.assignment().size() == 1, new ArrayList<>(), second);
+        Set<TopicPartition> kept = first.assignment();
+
+        pollUntil(
+                () -> {
+                    first.subscribe(List.of("orders"), listener("first")); // a sign of life: its workers give none
+                    fixture.timers.pass(Duration.ofSeconds(1));
+                    return heard.size() == 2;
+                },
+                new ArrayList<>(),
+                second);
+        pollUntil(() -> second.assignment().size() == 1, new ArrayList<>(), second);
+        assertThat(heard).containsExactly("first + [0, 1]", "first lost " + numbers(second.assignment()));
+        assertThat(first.assignment()).isEqualTo(kept);
+        release.countDown();
+        first.close();
+        running.join();
+    }
+
+    @Test
+    void aSubscriptionThatIsRefusedIsToldOnceAndTheOneBeforeItGoesOn() {
+        cluster.createTopic("orders", 1);
+        Consumer consumer = consumer(MANUAL);
+        consumer.subscribe(List.of("orders"), listener("one"));
+        pollUntil(() -> heard.size() == 1, new ArrayList<>(), consumer);
+
+        consumer.subscribe("(", listener("one"));
+        assertThatThrownBy(() -> consumer.poll(PATIENCE))
+                .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
+                        .isEqualTo(FailureReason.INVALID_REQUEST));
+        produce("orders", 1, 1);
+        List<ConsumerRecord> records = new ArrayList<>();
+        pollUntil(() -> records.size() == 1, records, consumer);
+        consumer.close();
+        assertThat(heard).containsExactly("one + [0]", "one - [0]");
+        assertThat(cluster.groups().log()).containsExactly("join", "leave");
+    }
+
     @Test
     void anInstanceThatWillBeBackSaysSo() {
         cluster.createTopic("orders", 1);
