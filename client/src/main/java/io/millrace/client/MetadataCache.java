@@ -50,7 +50,7 @@ final class MetadataCache {
     CompletableFuture<TopicView> topic(String name) {
         TopicView known = view.topics().get(name);
         if (known == null) {
-            return refresh(name);
+            return lookFor(name);
         }
         if (isOld(known)) {
             refreshInBackground(name);
@@ -61,7 +61,17 @@ final class MetadataCache {
     /** The topic as it is, or was a moment ago; fails as {@link #topic}. */
     CompletableFuture<TopicView> recent(String name) {
         TopicView known = view.topics().get(name);
-        return known == null || isOld(known) ? refresh(name) : CompletableFuture.completedFuture(known);
+        return known == null || isOld(known) ? lookFor(name) : CompletableFuture.completedFuture(known);
+    }
+
+    /** A question that is under way may have been answered before the topic was created: its no does not count for who comes later. */
+    private CompletableFuture<TopicView> lookFor(String name) {
+        CompletableFuture<TopicView> earlier = underWay.get(name);
+        return earlier == null
+                ? refresh(name)
+                : earlier.exceptionallyCompose(thrown -> Futures.failure(thrown).reason() == FailureReason.UNKNOWN_TOPIC
+                        ? refresh(name)
+                        : CompletableFuture.failedFuture(thrown));
     }
 
     private boolean isOld(TopicView known) {

@@ -9,6 +9,7 @@ import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +57,7 @@ final class PartitionQueue {
     private final String topic;
     private final int partition;
     private final ProducerSettings settings;
+    private final Duration linger;
     private final Duration attemptTimeout;
     private final Calls calls;
     private final Timers timers;
@@ -100,6 +102,8 @@ final class PartitionQueue {
         this.topic = topic;
         this.partition = partition;
         this.settings = settings;
+        this.linger = Collections.min(
+                List.of(settings.linger(), settings.deliveryTimeout().dividedBy(2)));
         this.attemptTimeout = attemptTimeout;
         this.calls = calls;
         this.timers = timers;
@@ -163,8 +167,8 @@ final class PartitionQueue {
     }
 
     private void batchIsBegun() {
-        if (!settings.linger().isZero()) {
-            timers.schedule(settings.linger(), this::proceed);
+        if (!linger.isZero()) {
+            timers.schedule(linger, this::proceed);
         }
         sendWhatIsDue();
     }
@@ -301,8 +305,7 @@ final class PartitionQueue {
     }
 
     private boolean waitsNoLonger(ProducerBatch batch) {
-        return owner.isClosed()
-                || timers.nanoTime() - batch.createdNanos >= settings.linger().toNanos();
+        return owner.isClosed() || timers.nanoTime() - batch.createdNanos >= linger.toNanos();
     }
 
     private Duration remaining(ProducerBatch batch) {

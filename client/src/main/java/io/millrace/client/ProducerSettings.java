@@ -9,11 +9,12 @@ import java.util.function.Consumer;
  * @param batchBytesMax a batch is closed before it passes this size, in bytes; a larger record gets a batch of its own
  * @param linger how long a batch that is not full waits for more records. With 0, a record leaves at once if its partition has
  *     no request under way, and otherwise gathers with others until all are answered or the batch is full: no delay when idle,
- *     large batches under load
+ *     large batches under load. Never more than half of {@code deliveryTimeout}, whatever this says
  * @param bufferBytesMax what all records that are not acknowledged yet may take, in bytes
- * @param blockMax how long a send waits for room in the buffer, or for the topic's metadata; with 0 it fails at once with
- *     BUFFER_FULL
- * @param deliveryTimeout from a send until its record fails, whatever is tried in between
+ * @param blockMax how long a send waits for room in the buffer (then BUFFER_FULL), or for the topic's metadata (then CONNECTION_FAILED). With 0
+ *     it never waits: records that name no partition fail until the metadata is there, which the first of them asks for
+ * @param deliveryTimeout from when the first record of a batch was taken until the batch fails, whatever is tried in between. One that
+ *     has to be numbered or split anew waits for those that are on their way behind it, for as long again at most
  * @param compression of each batch; its size limits are those before compression
  * @param idempotent whether a batch that is sent again, because an answer was lost, is written once all the same. Costs one
  *     question to the cluster before the first batch

@@ -153,6 +153,13 @@ class ProducerTest {
     }
 
     @Test
+    void aRecordDoesNotLingerUntilItsTimeIsOver() {
+        cluster.createTopic("orders", 1);
+        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
+        assertThat(producer.sendSync(value("orders", "alone")).offset()).isZero();
+    }
+
+    @Test
     void flushDoesNotLinger() {
         cluster.createTopic("orders", 1);
         fixture.timers.hold();
