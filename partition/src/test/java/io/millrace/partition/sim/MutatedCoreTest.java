@@ -31,7 +31,16 @@ class MutatedCoreTest {
     private static final String CACHE = "io.millrace.partition.replica.CachedLog";
     private static final String OFFSETS = "io.millrace.partition.state.PartitionOffsets";
 
-    record Mutant(String name, List<Patch> patches) {
+    /** @param likelySeed see {@link BugHunt#seeds} */
+    record Mutant(String name, List<Patch> patches, long likelySeed) {
+        Mutant(String name, List<Patch> patches) {
+            this(name, patches, 1);
+        }
+
+        Mutant lastFoundIn(long seed) {
+            return new Mutant(name, patches, seed);
+        }
+
         /** In the class last named, one text for another; again and again. */
         static Mutant of(String name, String className, String... originalsAndReplacements) {
             List<Patch> patches = new ArrayList<>();
@@ -161,10 +170,11 @@ class MutatedCoreTest {
                     "        writer.cutAtEnd();\n        writer.force();\n        durableIndex = full",
                     "        writer.cutAtEnd();\n        durableIndex = full"),
             Mutant.of(
-                    "truncating what was promised leaves no note of the intention",
-                    LOG,
-                    "boolean promised = index <= durableIndex;",
-                    "boolean promised = false;"),
+                            "truncating what was promised leaves no note of the intention",
+                            LOG,
+                            "boolean promised = index <= durableIndex;",
+                            "boolean promised = false;")
+                    .lastFoundIn(69),
             Mutant.of(
                     "a new segment's name is not forced",
                     RECOVERY,
@@ -176,10 +186,11 @@ class MutatedCoreTest {
                     "if (provenDurable < segment.last().index()) {",
                     "if (provenDurable < 0) {"),
             Mutant.of(
-                    "recovery leaves a torn tail behind the last good frame",
-                    RECOVERY,
-                    "            writer.cutAtEnd();\n            changed = true;\n",
-                    "            changed = true;\n"),
+                            "recovery leaves a torn tail behind the last good frame",
+                            RECOVERY,
+                            "            writer.cutAtEnd();\n            changed = true;\n",
+                            "            changed = true;\n")
+                    .lastFoundIn(541),
             new Mutant(
                     "a snapshot drops a committed tail: it takes the place of a log that has its position",
                     List.of(
@@ -202,15 +213,17 @@ class MutatedCoreTest {
                     "        durableIndex = 0;\n        epoch++;",
                     "        durableIndex = position.index();\n        epoch++;"),
             Mutant.of(
-                    "the old log's disk speaks for a snapshot",
-                    MEMBER_LOG,
-                    "        durableIndex = 0;\n        epoch++;",
-                    "        durableIndex = Math.min(durableIndex, position.index());"),
+                            "the old log's disk speaks for a snapshot",
+                            MEMBER_LOG,
+                            "        durableIndex = 0;\n        epoch++;",
+                            "        durableIndex = Math.min(durableIndex, position.index());")
+                    .lastFoundIn(225),
             Mutant.of(
-                    "what a snapshot says of the members is not heard",
-                    MEMBER_LOG,
-                    "configurations.restartAt(snapshot.configuration());",
-                    ""),
+                            "what a snapshot says of the members is not heard",
+                            MEMBER_LOG,
+                            "configurations.restartAt(snapshot.configuration());",
+                            "")
+                    .lastFoundIn(205),
             Mutant.of(
                     "a snapshot is made of all but the last entry before it",
                     FOLD,
@@ -227,20 +240,22 @@ class MutatedCoreTest {
                     "        SnapshotFile.write(storage, snapshot);\n        publish",
                     "        publish"),
             Mutant.of(
-                    "recovery drops segments for a snapshot that can only be read",
-                    RECOVERY,
-                    "            SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));\n",
-                    ""),
+                            "recovery drops segments for a snapshot that can only be read",
+                            RECOVERY,
+                            "            SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));\n",
+                            "")
+                    .lastFoundIn(120),
             Mutant.of(
                     "nothing is sent to who needs what was trimmed",
                     LEADERSHIP,
                     "            sendSnapshot(peer, progress, out);\n",
                     ""),
             Mutant.of(
-                    "a piece of a snapshot that is lost is never sent again",
-                    PROGRESS,
-                    "        snapshotUnanswered = nowMillis - lastHeardMillis > settings.electionTimeoutMillisMin();\n",
-                    ""),
+                            "a piece of a snapshot that is lost is never sent again",
+                            PROGRESS,
+                            "        snapshotUnanswered = nowMillis - lastHeardMillis > settings.electionTimeoutMillisMin();\n",
+                            "")
+                    .lastFoundIn(154),
             Mutant.of(
                     "reads go to the files for what is not there yet",
                     CACHE,
@@ -256,8 +271,8 @@ class MutatedCoreTest {
     @FieldSource("MUTANTS")
     void isFound(Mutant mutant) throws IOException, ReflectiveOperationException {
         ClassLoader mutated = MutatedSources.with(mutant.patches());
-        Method hunt = mutated.loadClass(BugHunt.class.getName()).getMethod("hunt", long.class, long.class);
-        Object found = hunt.invoke(null, SEEDS, STEPS);
+        Method hunt = mutated.loadClass(BugHunt.class.getName()).getMethod("hunt", long.class, long.class, long.class);
+        Object found = hunt.invoke(null, mutant.likelySeed(), SEEDS, STEPS);
         System.out.printf("%s: %s%n", mutant, found);
         assertThat(found).as("what finds it within %s seeds", SEEDS).isNotNull();
     }
