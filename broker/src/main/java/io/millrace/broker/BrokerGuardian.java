@@ -161,6 +161,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private final LeaderView leaders = new LeaderView();
     private final BrokerWatch brokerWatch = new BrokerWatch();
     private final DiskReport diskReport = new DiskReport();
+    private final Clocks clocks = new Clocks(System::currentTimeMillis, BrokerGuardian::monotonicMillis);
     private final OpenLogs openLogs = new OpenLogs();
     private final LedPartitions led = new LedPartitions();
     private final BrokerMetrics metrics;
@@ -335,9 +336,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 directory,
                 context.spawn(ReplicaInspector.create(replicas), "replica-inspector"),
                 behavior -> system.systemActorOf(behavior, "leaders-awaited-" + UUID.randomUUID(), Props.empty()));
-        Clocks clocks = new Clocks();
-        context.spawn(
-                ClockWatch.create(settings.brokerId(), clocks, Clock.systemUTC(), System::nanoTime), "clock-watch");
+        context.spawn(ClockWatch.create(settings.brokerId(), clocks), "clock-watch");
         Health health = new Health(
                 new HealthWatch.Sources(
                         settings.brokerId(),
@@ -394,6 +393,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 health,
                 diskReport,
                 answers,
+                clocks::agreedMillis,
                 metrics.requests()::failed);
         management.complete(new ManagementBackend.Parts(
                 settings.brokerId(),
@@ -466,7 +466,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     /** Each replica that leads decides for itself. */
     private Behavior<Command> onCleanUp() {
-        long nowMillis = Clock.systemUTC().millis();
+        long nowMillis = clocks.agreedMillis();
         getContext()
                 .getSystem()
                 .eventStream()
@@ -658,7 +658,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 metrics.replicas(),
                 () -> dataDirectory.clusterId().orElse(""),
                 BrokerGuardian::monotonicMillis,
-                System::currentTimeMillis);
+                clocks::agreedMillis);
     }
 
     private Optional<String> clientAddressOf(int brokerId) {

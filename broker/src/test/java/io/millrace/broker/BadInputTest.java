@@ -298,6 +298,38 @@ class BadInputTest extends WithOneBroker {
                 .isBetween(before, System.currentTimeMillis());
     }
 
+    /** Else retention would keep them for ever, and all that follow. */
+    @Test
+    void timesFarAheadAreRefusedUnlessTheTopicWantsThem() {
+        long micros = System.currentTimeMillis() * 1_000;
+        Record plain = Record.newBuilder().setTimestampMillis(micros).build();
+        RecordBatchBuilder builder = new RecordBatchBuilder(MIB);
+        builder.tryAppend(micros, null, null, List.of());
+        Bytes encoded = builder.build();
+        String topic = newTopic(1);
+
+        for (ProduceRequest request : List.of(records(topic, 0, plain), batches(topic, encoded))) {
+            Told told = failure(() -> messages.produce(request));
+            assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+            assertThat(told.data()).containsEntry("field", "records.timestamp_millis");
+        }
+        Record soon = Record.newBuilder()
+                .setTimestampMillis(System.currentTimeMillis() + 3_000_000)
+                .build();
+        assertThat(messages.produce(records(topic, 0, soon)).getBaseOffset()).isZero();
+        String lenient = newTopicWith(Map.of("message.timestamp.after.max.ms", "unlimited"));
+        assertThat(messages.produce(records(lenient, 0, plain)).getBaseOffset()).isZero();
+        assertThat(messages.produce(batches(lenient, encoded)).getBaseOffset()).isOne();
+    }
+
+    @Test
+    void aNameThatIsAllOfItsRequestIsNotToldBackWhole() {
+        Told told = failure(() -> messages.produce(records("x".repeat(MIB), 0, value("x"))));
+
+        assertThat(told.reason()).isEqualTo(ErrorReason.UNKNOWN_TOPIC);
+        assertThat(told.data().get("topic")).hasSizeLessThan(300);
+    }
+
     @Test
     void fieldsThatCannotBeMeantAreNamed() {
         String topic = newTopic(1);

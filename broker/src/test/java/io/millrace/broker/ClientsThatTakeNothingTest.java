@@ -11,17 +11,24 @@ import io.grpc.MethodDescriptor;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.Error;
+import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.ProduceStreamRequest;
+import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -82,6 +89,49 @@ class ClientsThatTakeNothingTest {
             }
         } finally {
             channels.forEach(ManagedChannel::shutdownNow);
+        }
+    }
+
+    /** Each bad record of 13 bytes is answered with some hundred. */
+    @Test
+    void answersToWhatIsWrittenAreBoundedToo(@TempDir Path directory) throws Exception {
+        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.answer-bytes", ROOM + ""));
+                RawLink link = RawLink.open(broker, "ProduceStream")) {
+            fill(broker);
+            Record bad = Record.newBuilder().setTimestampMillis(-1).build();
+            ProduceStreamRequest request = ProduceStreamRequest.newBuilder()
+                    .setRequest(ProduceRequest.newBuilder()
+                            .setTopic("wanted")
+                            .setMode(ProduceRequest.Mode.PARTIAL)
+                            .setRecords(Records.newBuilder().addAllRecords(Collections.nCopies(10_000, bad))))
+                    .build();
+            for (int i = 0; i < REQUESTS; i++) {
+                link.send(request);
+            }
+            while (!broker.http("/metrics").body().contains("OVERLOADED")) {
+                Thread.onSpinWait();
+            }
+            assertThat(held(broker)).isLessThan(ROOM);
+            assertThat(read(broker)).isEqualTo(RECORDS);
+
+            Set<ErrorReason> told = new HashSet<>();
+            for (int i = 0; i < REQUESTS; i++) {
+                ProduceStreamResponse answer = link.receive(ProduceStreamResponse.parser());
+                Error error = answer.hasError()
+                        ? answer.getError()
+                        : answer.getResponse().getResults(9_999).getError();
+                told.add(error.getReason());
+            }
+            assertThat(told).containsExactlyInAnyOrder(ErrorReason.INVALID_REQUEST, ErrorReason.OVERLOADED);
+            assertThat(MessageServiceGrpc.newBlockingStub(broker.channel())
+                            .produce(request.getRequest().toBuilder()
+                                    .setRecords(Records.newBuilder().addAllRecords(Collections.nCopies(1_000, bad)))
+                                    .build())
+                            .getResultsCount())
+                    .isEqualTo(1_000);
+            while (held(broker) > 0) {
+                Thread.onSpinWait();
+            }
         }
     }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.ProduceResult;
@@ -140,6 +141,21 @@ class DeduplicatedTopicTest extends WithOneBroker {
                         .getBaseOffset())
                 .isEqualTo(4);
         assertThat(valuesIn(topic)).containsExactly("a", large, "b", "c", "d");
+    }
+
+    /** Without its duplicates it is encoded anew, and might then be more than brokers can tell each other. */
+    @Test
+    void aRequestCountsWithWhatItUnpacksTo() {
+        String[] values =
+                IntStream.range(0, 5).mapToObj(i -> i + "x".repeat(MIB / 2)).toArray(String[]::new);
+        Bytes compressed = batch(Compression.ZSTD, values);
+
+        Told told = failure(() -> messages.produce(batches(newTopic(), compressed)));
+
+        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(told.data()).containsEntry("limit_bytes", Integer.toString(2 * MIB));
+        assertThat(messages.produce(batches(newTopic(1), compressed)).getRecordCount())
+                .isEqualTo(5);
     }
 
     @Test

@@ -331,9 +331,15 @@ final class SendWindow {
     }
 
     private static boolean isToBeSplit(Sending sending) {
-        return sending.failure().reason() == FailureReason.MESSAGE_TOO_LARGE
+        return mayBeOfSomeRecords(sending.failure())
                 && !sending.failure().isOutcomeUnknown()
                 && sending.batch.recordCount() > 1;
+    }
+
+    private static boolean mayBeOfSomeRecords(MillraceException refusal) {
+        return refusal.reason() == FailureReason.MESSAGE_TOO_LARGE
+                || (refusal.reason() == FailureReason.INVALID_REQUEST
+                        && "records.timestamp_millis".equals(refusal.metadata().get("field")));
     }
 
     private void split(Sending sending) {

@@ -73,6 +73,25 @@ class EmbeddedClusterTest {
         }
     }
 
+    @Test
+    void aRecordFromTheFutureFailsAndTakesNoOtherAlong() {
+        try (EmbeddedCluster cluster = EmbeddedCluster.start();
+                MillraceClient client = cluster.client();
+                Producer producer = client.producer()) {
+            client.admin().createTopic("orders", 1, 1);
+            ProducerRecord now = ProducerRecord.of("orders", Bytes.utf8("x"));
+            ProducerRecord inMicros = now.withTimestamp(System.currentTimeMillis() * 1_000);
+
+            List<SendResult> results =
+                    producer.sendBatch(List.of(now, now, inMicros, now)).join();
+
+            assertThat(results.get(2))
+                    .isInstanceOfSatisfying(SendResult.Failed.class, failed -> assertThat(failed.failure())
+                            .hasMessageContaining("message.timestamp.after.max.ms"));
+            assertThat(client.reader("orders", 0).offsets().join().latest()).isEqualTo(3);
+        }
+    }
+
     private static List<RecordPosition> written(CompletableFuture<List<SendResult>> results) {
         return results.join().stream()
                 .map(result -> ((SendResult.Written) result).position())

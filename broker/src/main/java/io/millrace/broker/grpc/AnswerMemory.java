@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 
 /**
- * What answers to fetches take of this broker's memory: from before their records are read until the client's connection has taken them,
+ * What answers take of this broker's memory: from before their records are read, or written, until the client's connection has taken them,
  * however late that is. A connection may hold an eighth of what is free, or one answer; so those that take nothing leave room for whoever
  * comes next, and the fewer there are the more each may have (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet
  * switches", 1998). For any thread.
@@ -56,6 +56,10 @@ public final class AnswerMemory {
 
         private Account(String connection) {
             this.connection = connection;
+        }
+
+        String connection() {
+            return connection;
         }
 
         /** For one answer. */

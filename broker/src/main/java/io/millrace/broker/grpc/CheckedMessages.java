@@ -16,6 +16,11 @@ final class CheckedMessages {
         record Bad(Failure failure) implements Checked {}
     }
 
+    /** About what the result of a message takes on the heap, in bytes: of a good one, and of a bad one. */
+    private static final long RESULT_BYTES = 100;
+
+    private static final long ERROR_BYTES = 600;
+
     /** Behind all others. */
     private static final DuplicateRecord NONE = new DuplicateRecord(Integer.MAX_VALUE, -1);
 
@@ -34,6 +39,13 @@ final class CheckedMessages {
     /** In all good messages together. */
     int recordCount() {
         return recordCount;
+    }
+
+    /** About what {@link #results} takes. */
+    long resultsBytes() {
+        return messages.stream()
+                .mapToLong(message -> message instanceof Checked.Good ? RESULT_BYTES : ERROR_BYTES)
+                .sum();
     }
 
     /** @throws io.millrace.broker.FailureException with all that are bad, if there are any */

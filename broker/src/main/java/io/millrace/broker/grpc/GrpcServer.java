@@ -43,6 +43,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
 
 /** Puts the services together behind the client port. */
 public final class GrpcServer {
@@ -73,6 +74,7 @@ public final class GrpcServer {
             Health health,
             DiskReport disk,
             AnswerMemory answers,
+            LongSupplier wallClockMillis,
             Consumer<String> errors) {}
 
     /**
@@ -113,7 +115,7 @@ public final class GrpcServer {
         BrokerSettings settings = live.get();
         Faults faults = new Faults(backend.errors());
         Deadlines deadlines = new Deadlines(settings.frontDoor());
-        FetchCalls fetches = new FetchCalls(backend.answers());
+        CallAccounts accounts = new CallAccounts(backend.answers());
         LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId());
         RecordReads reads = new RecordReads(
                 backend.topics(),
@@ -122,7 +124,7 @@ public final class GrpcServer {
                 deadlines,
                 faults,
                 settings.partition().fetchBytesMax(),
-                fetches,
+                accounts,
                 system.executionContext());
         MessageFrontDoor messages = new MessageFrontDoor(
                 new ProduceIntake(
@@ -130,10 +132,13 @@ public final class GrpcServer {
                         () -> live.get().messageBytesMax(),
                         settings.requestBytesMax(),
                         settings.decompressedBytesMax(),
-                        System::currentTimeMillis),
+                        backend.wallClockMillis()),
                 reads,
                 backend.topics(),
                 backend.gateway(),
+                // Those of all connections together are counted by the gateway.
+                new RequestMemory(() -> live.get().frontDoor().connectionBytesMax(), () -> Long.MAX_VALUE),
+                accounts,
                 leaders,
                 backend.producerIds(),
                 deadlines,
@@ -180,8 +185,8 @@ public final class GrpcServer {
             // Others are small, and must get through when producers have filled the memory.
             RequestMemory.Hold hold = (calls(request, "Produce") ? memory : unbounded).open(connection);
             HttpRequest limited = limit.applyTo(request, hold);
-            boolean isRead = calls(request, "Fetch") || calls(request, "Subscribe");
-            return (isRead ? fetches.serve(limited, connection, services) : services.apply(limited))
+            boolean isOfRecords = calls(request, "Produce") || calls(request, "Fetch") || calls(request, "Subscribe");
+            return (isOfRecords ? accounts.serve(limited, connection, services) : services.apply(limited))
                     .whenComplete((response, thrown) -> hold.answered());
         };
     }

@@ -9,7 +9,6 @@ import com.google.protobuf.WireFormat;
 import io.millrace.broker.Failure;
 import io.millrace.broker.FailureException;
 import io.millrace.broker.link.LinkService;
-import io.millrace.broker.routing.Call;
 import io.millrace.partition.log.FileSlice;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.v1.FetchResponse;
@@ -102,7 +101,7 @@ final class LinkCalls implements LinkService {
             if (why == null) {
                 throw new IllegalStateException("nothing was refused");
             }
-            return reply(failed(idIn(start), why.asException()));
+            return reply(new Answer<>(failed(idIn(start), why.asException()), () -> {}));
         }
 
         private static long idIn(ByteBuffer start) {
@@ -124,14 +123,14 @@ final class LinkCalls implements LinkService {
             }
         }
 
-        Reply reply(MessageLite answer) {
-            return new Reply(ByteStrings.encode(answer), null, () -> {});
+        Reply reply(Answer<? extends MessageLite> answer) {
+            return new Reply(ByteStrings.encode(answer.message()), null, answer.taken());
         }
     }
 
     private final class Produces extends Requests<ProduceStreamRequest> {
         private final String client;
-        private final Set<Call> open = ConcurrentHashMap.newKeySet();
+        private final ClientWrites writes;
         /** Of requests until they are passed on, in their order. */
         private final Queue<RequestMemory.Hold> holds = new ConcurrentLinkedQueue<>();
 
@@ -140,6 +139,7 @@ final class LinkCalls implements LinkService {
         Produces(String client) {
             super(ProduceStreamRequest.parser(), requestBytesMax);
             this.client = client;
+            this.writes = messages.writesFor(client);
         }
 
         @Override
@@ -155,7 +155,7 @@ final class LinkCalls implements LinkService {
         @Override
         public CompletionStage<Reply> answer(ByteBuffer request) {
             try {
-                return messages.produceOne(parse(request), open).thenApply(this::reply);
+                return messages.produceOne(parse(request), writes).thenApply(this::reply);
             } finally {
                 release();
             }
@@ -185,7 +185,7 @@ final class LinkCalls implements LinkService {
         @Override
         public void end() {
             ended = true;
-            Set.copyOf(open).forEach(Call::cancel);
+            writes.end();
             releaseAll();
         }
 
@@ -218,9 +218,7 @@ final class LinkCalls implements LinkService {
             return reads.fetchOne(parse(request), client).thenApply(answer -> {
                 FileSlice files = answer.files();
                 // If they are gone from the log since they were found, the client asks again, and is told.
-                return files != null && files.open()
-                        ? reply(answer, files)
-                        : new Reply(ByteStrings.encode(answer.message()), null, answer.taken());
+                return files != null && files.open() ? reply(answer, files) : reply(answer);
             });
         }
 

@@ -7,7 +7,6 @@ import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Source;
 import io.millrace.broker.Failure;
 import io.millrace.broker.ProducerIds;
-import io.millrace.broker.routing.Call;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.Request;
 import io.millrace.partition.replica.PartitionReply;
@@ -30,19 +29,21 @@ import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.protocol.v1.SubscribeRequest;
 import io.millrace.protocol.v1.SubscribeResponse;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 
 /** Writing and reading records. */
 final class MessageFrontDoor implements MessageServicePowerApi {
     private static final long NOTHING_WRITTEN = -1;
+    /** Smaller answers to writes are bounded by their number, and get through when readers have filled the memory. */
+    private static final long COUNTED_BYTES_MIN = 1 << 10;
 
     private final ProduceIntake intake;
     private final RecordReads reads;
     private final TopicLookup topics;
     private final PartitionGateway gateway;
+    private final RequestMemory pending;
+    private final CallAccounts accounts;
     private final LeaderHints leaders;
     private final ProducerIds producerIds;
     private final Deadlines deadlines;
@@ -58,6 +59,8 @@ final class MessageFrontDoor implements MessageServicePowerApi {
             RecordReads reads,
             TopicLookup topics,
             PartitionGateway gateway,
+            RequestMemory pending,
+            CallAccounts accounts,
             LeaderHints leaders,
             ProducerIds producerIds,
             Deadlines deadlines,
@@ -68,6 +71,8 @@ final class MessageFrontDoor implements MessageServicePowerApi {
         this.reads = reads;
         this.topics = topics;
         this.gateway = gateway;
+        this.pending = pending;
+        this.accounts = accounts;
         this.leaders = leaders;
         this.producerIds = producerIds;
         this.deadlines = deadlines;
@@ -82,51 +87,69 @@ final class MessageFrontDoor implements MessageServicePowerApi {
         stoppingReads.abort(Failure.BrokerNotReady.STOPPING.asException());
     }
 
-    @Override
-    public CompletionStage<ProduceResponse> produce(ProduceRequest request, Metadata metadata) {
-        ProduceIntake.Accepted accepted = intake.accept(request);
-        Request.Produce produce = accepted.produce();
-        if (produce == null) {
-            return CompletableFuture.completedFuture(nothingWritten(accepted));
-        }
-        return gateway.send(accepted.target(), produce, deadline(metadata))
-                .answer()
-                .thenApply(reply -> produced(accepted, reply));
+    private ClientWrites writesFor(Metadata metadata) {
+        return new ClientWrites(gateway, pending, accounts.accountOf(metadata));
     }
 
+    /** For the requests on one link. */
+    ClientWrites writesFor(String connection) {
+        return new ClientWrites(gateway, pending, accounts.open(connection));
+    }
+
+    @Override
+    public CompletionStage<ProduceResponse> produce(ProduceRequest request, Metadata metadata) {
+        ClientWrites writes = writesFor(metadata);
+        AnswerMemory.Room room = writes.room();
+        try {
+            return produce(request, deadlines.timeoutMillis(metadata), writes, room)
+                    .whenComplete((response, thrown) -> {
+                        if (thrown != null) {
+                            room.release();
+                        }
+                    });
+        } catch (RuntimeException e) {
+            room.release();
+            throw e;
+        }
+    }
+
+    /** Begins one after the other, so that a partition's requests reach its router in order; answers as they come. */
     @Override
     public Source<ProduceStreamResponse, NotUsed> produceStream(
             Source<ProduceStreamRequest, NotUsed> requests, Metadata metadata) {
-        Set<Call> open = ConcurrentHashMap.newKeySet();
-        // Begins one after the other, so that a partition's requests reach its router in order; answers as they come.
+        ClientWrites writes = writesFor(metadata);
         return requests.via(stopping.flow())
-                .mapAsyncUnordered(streamParallelism, request -> produceOne(request, open))
-                .watchTermination((notUsed, done) ->
-                        RecordReads.atEnd(done, () -> Set.copyOf(open).forEach(Call::cancel)));
+                .mapAsyncUnordered(streamParallelism, request -> produceOne(request, writes))
+                .via(new Answer.Sending<>())
+                .watchTermination((notUsed, done) -> RecordReads.atEnd(done, writes::end));
     }
 
-    /** @param open has the call as long as it is */
-    CompletionStage<ProduceStreamResponse> produceOne(ProduceStreamRequest request, Set<Call> open) {
+    CompletionStage<Answer<ProduceStreamResponse>> produceOne(ProduceStreamRequest request, ClientWrites writes) {
         long id = request.getCorrelationId(); // all that is kept of the request while it waits for its answer
+        AnswerMemory.Room room = writes.room();
         try {
-            ProduceIntake.Accepted accepted = intake.accept(request.getRequest());
-            Request.Produce produce = accepted.produce();
-            if (produce == null) {
-                return CompletableFuture.completedFuture(
-                        answer(id).setResponse(nothingWritten(accepted)).build());
-            }
-            long deadline = gateway.nowMillis() + deadlines.timeoutMillisOf(request.getTimeoutMillis());
-            Call call = gateway.send(accepted.target(), produce, deadline);
-            open.add(call);
-            return call.answer().handle((reply, thrown) -> {
-                open.remove(call);
-                return thrown == null
-                        ? answer(id).setResponse(produced(accepted, reply)).build()
-                        : failed(id, thrown);
-            });
+            return produce(request.getRequest(), deadlines.timeoutMillisOf(request.getTimeoutMillis()), writes, room)
+                    .handle((response, thrown) ->
+                            thrown == null ? answer(id).setResponse(response).build() : failed(id, thrown))
+                    .thenApply(answer -> new Answer<>(answer, room::release));
         } catch (RuntimeException e) {
-            return CompletableFuture.completedFuture(failed(id, e));
+            return CompletableFuture.completedFuture(new Answer<>(failed(id, e), room::release));
         }
+    }
+
+    /** The answer has its room before anything is written: afterwards it could not be refused. */
+    private CompletionStage<ProduceResponse> produce(
+            ProduceRequest request, long timeoutMillis, ClientWrites writes, AnswerMemory.Room room) {
+        ProduceIntake.Accepted accepted = intake.accept(request);
+        long answerBytes = accepted.answerBytesMax();
+        if (answerBytes >= COUNTED_BYTES_MIN) {
+            room.fill(answerBytes);
+        }
+        Request.Produce produce = accepted.produce();
+        return produce == null
+                ? CompletableFuture.completedFuture(nothingWritten(accepted))
+                : writes.send(accepted.target(), produce, gateway.nowMillis() + timeoutMillis)
+                        .thenApply(reply -> produced(accepted, reply));
     }
 
     @Override
@@ -161,10 +184,6 @@ final class MessageFrontDoor implements MessageServicePowerApi {
     @Override
     public CompletionStage<GetOffsetsResponse> getOffsets(GetOffsetsRequest request, Metadata metadata) {
         return reads.offsets(request, metadata);
-    }
-
-    private long deadline(Metadata metadata) {
-        return gateway.nowMillis() + deadlines.timeoutMillis(metadata);
     }
 
     private ProduceResponse produced(ProduceIntake.Accepted accepted, PartitionReply reply) {

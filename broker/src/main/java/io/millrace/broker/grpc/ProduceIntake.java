@@ -37,6 +37,11 @@ import org.jspecify.annotations.Nullable;
  * leader and followers trust what has passed.
  */
 final class ProduceIntake {
+    private static final String TIMESTAMP_FIELD = "records.timestamp_millis";
+
+    /** About what it takes on the heap to tell of one. */
+    private static final long DUPLICATE_BYTES = 40;
+
     private final TopicLookup topics;
     private final IntSupplier messageBytesMax;
     private final int requestBytesMax;
@@ -73,7 +78,13 @@ final class ProduceIntake {
             PartitionTarget target,
             Request.@Nullable Produce produce,
             CheckedMessages messages,
-            boolean tellEach) {}
+            boolean tellEach) {
+        /** About what its answer may take on the heap: many times the request, if its records are small. */
+        long answerBytesMax() {
+            long ofDuplicates = settings.deduplication().isPresent() ? DUPLICATE_BYTES * messages.recordCount() : 0;
+            return ofDuplicates + (tellEach ? messages.resultsBytes() : 0);
+        }
+    }
 
     /**
      * Checks each message, and all of them even if one is bad.
@@ -101,11 +112,13 @@ final class ProduceIntake {
         return request.getMode() == ProduceRequest.Mode.PARTIAL;
     }
 
+    /** @param plainBytes of the good messages, were they not compressed */
     private Accepted accepted(
             TopicSettings settings,
             PartitionTarget target,
             ProduceRequest request,
             CheckedMessages messages,
+            long plainBytes,
             Supplier<Bytes> good) {
         if (!isPartial(request)) {
             messages.requireAllGood();
@@ -116,10 +129,11 @@ final class ProduceIntake {
             Payload batches = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
             Payload hashes = Payload.EMPTY;
             if (settings.deduplication().isPresent()) {
-                long size = bytes.size() + ContentHashes.sizeBytes(messages.recordCount());
+                // What loses duplicates is encoded anew, and may shrink less than it did.
+                long size = Math.max(bytes.size(), plainBytes) + ContentHashes.sizeBytes(messages.recordCount());
                 if (size > requestBytesMax) { // more than brokers can tell each other in one piece
                     throw new Failure.MessageTooLarge(
-                                    "the request, with 16 bytes for each record that tell it from others,",
+                                    "the request, decompressed and with 16 bytes for each record that tell it from others,",
                                     size,
                                     requestBytesMax)
                             .asException();
@@ -146,10 +160,20 @@ final class ProduceIntake {
         CheckedMessages messages = new CheckedMessages();
         int largest = messageBytesMax(settings);
         for (int i = 0; i < records.size(); i++) {
-            append(builder, records.get(i), i, now, largest, messages);
+            Optional<Failure> untimely = problemWithTime(records.get(i).getTimestampMillis(), i, now, settings);
+            if (untimely.isPresent()) {
+                messages.bad(untimely.get());
+            } else {
+                append(builder, records.get(i), i, now, largest, messages);
+            }
         }
         return accepted(
-                settings, target, request, messages, () -> builder.build(Compression.NONE, settings.compression()));
+                settings,
+                target,
+                request,
+                messages,
+                builder.sizeInBytes(),
+                () -> builder.build(Compression.NONE, settings.compression()));
     }
 
     /** Of this topic: what its settings demand, but never more than this broker takes. */
@@ -158,13 +182,28 @@ final class ProduceIntake {
         return Math.min(ofBroker, settings.messageBytesMax().orElse(ofBroker));
     }
 
+    private static Optional<Failure> problemWithTime(
+            long timestampMillis, int index, long now, TopicSettings settings) {
+        return timestampMillis < 0
+                ? Optional.of(new Failure.InvalidRequest(
+                        TIMESTAMP_FIELD, timestampMillis + " in record " + index + " is negative"))
+                : tooFarAhead(timestampMillis, now, settings);
+    }
+
+    /** Retention would keep such a record, and all that follow it, until its time has come and gone (KIP-937). */
+    private static Optional<Failure> tooFarAhead(long timestampMillis, long now, TopicSettings settings) {
+        return timestampMillis - now > settings.timestampAheadMillisMax()
+                ? Optional.of(new Failure.InvalidRequest(
+                        TIMESTAMP_FIELD,
+                        timestampMillis + " is more than " + settings.timestampAheadMillisMax()
+                                + " ms ahead of the cluster's time, " + now
+                                + ": give milliseconds by a clock that is right, or raise the topic's "
+                                + TopicSettings.TIMESTAMP_AHEAD_MAX))
+                : Optional.empty();
+    }
+
     private void append(
             RecordBatchBuilder builder, Record record, int index, long now, int largest, CheckedMessages messages) {
-        if (record.getTimestampMillis() < 0) {
-            messages.bad(new Failure.InvalidRequest(
-                    "records.timestamp_millis", record.getTimestampMillis() + " in record " + index + " is negative"));
-            return;
-        }
         Bytes key = record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null;
         Bytes value = record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null;
         List<Header> headers = record.getHeadersList().stream()
@@ -203,16 +242,22 @@ final class ProduceIntake {
         }
         Bytes batches = ByteStrings.takeOver(bytes);
         CheckedMessages messages = new CheckedMessages();
-        List<RecordBatch> good = check(batches, settings, messages);
-        return accepted(settings, target, request, messages, () -> concatenated(batches, good));
+        GoodBatches good = check(batches, settings, messages);
+        return accepted(
+                settings, target, request, messages, good.plainBytes(), () -> concatenated(batches, good.batches()));
     }
+
+    /** @param plainBytes were they not compressed */
+    private record GoodBatches(List<RecordBatch> batches, long plainBytes) {}
 
     /**
      * The good ones, after a check of everything that somebody may rely on later: checksum, header, each record's lengths. If a batch does not say
      * where it ends, the whole request is refused: what follows cannot be found.
      */
-    private List<RecordBatch> check(Bytes batches, TopicSettings settings, CheckedMessages messages) {
+    private GoodBatches check(Bytes batches, TopicSettings settings, CheckedMessages messages) {
         List<RecordBatch> good = new ArrayList<>();
+        long plainBytes = 0;
+        long now = wallClockMillis.getAsLong();
         int seen = 0;
         int decompressedBytesLeft = decompressedBytesMax;
         boolean numbered = false;
@@ -231,7 +276,9 @@ final class ProduceIntake {
                 try {
                     RecordBatch.RecordSizes sizes = batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.all() : 0;
-                    problem = problemWith(batch, sizes.largest(), settings);
+                    problem = problemWith(batch, sizes.largest(), settings)
+                            .or(() -> tooFarAhead(batch.maxTimestampMillis(), now, settings));
+                    plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.all() : 0;
                 } catch (CorruptRecordBatchException e) {
                     problem = Optional.of(corrupt(e));
                     if (batch.isCompressed() && e.reason() != CorruptRecordBatchException.Reason.BAD_CRC) {
@@ -242,8 +289,7 @@ final class ProduceIntake {
                     messages.bad(problem.get());
                 } else {
                     if (batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
-                        batch.stampAppendTime(
-                                wallClockMillis.getAsLong()); // else its records would be as old as can be
+                        batch.stampAppendTime(now); // else its records would be as old as can be
                     }
                     messages.good(batch.recordCount(), batch.maxTimestampMillis());
                     good.add(batch);
@@ -252,7 +298,7 @@ final class ProduceIntake {
         } catch (CorruptRecordBatchException e) {
             throw corrupt(e).asException();
         }
-        return good;
+        return new GoodBatches(good, plainBytes);
     }
 
     /** @param largest record's size */

@@ -51,7 +51,7 @@ final class RecordReads {
     private final Deadlines deadlines;
     private final Faults faults;
     private final int bytesMax;
-    private final FetchCalls calls;
+    private final CallAccounts calls;
     private final LogEnds ends;
     /** For work that the router's thread should not do: it answers for many. */
     private final Executor executor;
@@ -64,7 +64,7 @@ final class RecordReads {
             Deadlines deadlines,
             Faults faults,
             int bytesMax,
-            FetchCalls calls,
+            CallAccounts calls,
             Executor executor) {
         this.topics = topics;
         this.gateway = gateway;

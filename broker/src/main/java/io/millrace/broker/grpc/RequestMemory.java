@@ -9,7 +9,7 @@ import java.util.function.LongSupplier;
 /**
  * What messages of produce requests take of this broker's memory, bounded for each connection and for all together: from their first
  * byte on, before anything of them is kept, until their call is answered; on a stream, whose answers come one by one, until they are
- * complete, and from then on {@link io.millrace.broker.routing.PartitionGateway} counts them. For any thread.
+ * complete. From then on {@link ClientWrites} counts them, with another of these. For any thread.
  */
 final class RequestMemory {
     private final LongSupplier connectionBytesMax;

@@ -5,6 +5,7 @@ import io.millrace.broker.Readiness;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.TopicName;
 import java.util.function.Supplier;
 
 /** Names to topics and partitions, by the metadata that this broker has; what does not exist is a failure. */
@@ -25,7 +26,12 @@ public final class TopicLookup {
 
     /** @throws io.millrace.broker.FailureException if there is none */
     public TopicMetadata topic(String name) {
-        return metadata().topic(name).orElseThrow(() -> new Failure.UnknownTopic(name).asException());
+        return metadata().topic(name).orElseThrow(() -> new Failure.UnknownTopic(shortened(name)).asException());
+    }
+
+    /** It is told back, twice; and a request may be nothing but a name. */
+    private static String shortened(String name) {
+        return name.length() > TopicName.LENGTH_MAX ? name.substring(0, TopicName.LENGTH_MAX) + "..." : name;
     }
 
     /** @throws io.millrace.broker.FailureException if the topic has no such partition */

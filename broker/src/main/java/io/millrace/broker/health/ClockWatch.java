@@ -9,12 +9,11 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.receptionist.Receptionist;
 import akka.actor.typed.receptionist.ServiceKey;
 import io.millrace.partition.replica.ControlMessage;
-import java.time.Clock;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.LongSupplier;
+import java.util.concurrent.TimeUnit;
 
 /** Asks the same actor of each other broker what time it is there, again and again. What a round has brought is told when the next one begins. */
 public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
@@ -37,26 +36,21 @@ public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
 
     private final int brokerId;
     private final Clocks clocks;
-    private final Clock clock;
-    private final LongSupplier monotonicNanos;
-    private final Map<Integer, Duration> answers = new HashMap<>();
+    private final Map<Integer, Clocks.Reading> answers = new HashMap<>();
     private Set<ActorRef<Command>> peers = Set.of();
 
     /** @param clocks told what is found */
-    public static Behavior<Command> create(int brokerId, Clocks clocks, Clock clock, LongSupplier monotonicNanos) {
+    public static Behavior<Command> create(int brokerId, Clocks clocks) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(Tick.INSTANCE, EVERY);
-            return new ClockWatch(context, brokerId, clocks, clock, monotonicNanos);
+            return new ClockWatch(context, brokerId, clocks);
         }));
     }
 
-    private ClockWatch(
-            ActorContext<Command> context, int brokerId, Clocks clocks, Clock clock, LongSupplier monotonicNanos) {
+    private ClockWatch(ActorContext<Command> context, int brokerId, Clocks clocks) {
         super(context);
         this.brokerId = brokerId;
         this.clocks = clocks;
-        this.clock = clock;
-        this.monotonicNanos = monotonicNanos;
         ActorRef<Receptionist.Listing> listings = context.messageAdapter(
                 Receptionist.Listing.class, listing -> new Listing(listing.getServiceInstances(KEY)));
         context.getSystem().receptionist().tell(Receptionist.register(KEY, context.getSelf()));
@@ -74,15 +68,13 @@ public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
     }
 
     private Behavior<Command> onWhatTime(WhatTime message) {
-        message.replyTo().tell(new Time(brokerId, clock.millis(), message.askedNanos()));
+        message.replyTo().tell(new Time(brokerId, clocks.wallMillis(), message.askedNanos()));
         return this;
     }
 
     private Behavior<Command> onTime(Time message) {
-        long roundTripNanos = monotonicNanos.getAsLong() - message.askedNanos();
-        // Rounded up, and a millisecond for the parts of one that clocks do not tell.
-        long roundTripMillis = Duration.ofNanos(roundTripNanos).toMillis() + 2;
-        answers.put(message.brokerId(), Clocks.differAtLeast(message.millis(), clock.millis(), roundTripMillis));
+        long askedMillis = TimeUnit.NANOSECONDS.toMillis(message.askedNanos());
+        answers.put(message.brokerId(), Clocks.Reading.of(message.millis(), askedMillis, clocks.monotonicMillis()));
         return this;
     }
 
@@ -94,7 +86,7 @@ public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
     private Behavior<Command> onTick() {
         clocks.are(answers);
         answers.clear();
-        long now = monotonicNanos.getAsLong();
+        long now = TimeUnit.MILLISECONDS.toNanos(clocks.monotonicMillis());
         for (ActorRef<Command> peer : peers) {
             if (!peer.equals(getContext().getSelf())) {
                 peer.tell(new WhatTime(now, getContext().getSelf()));

@@ -1,35 +1,82 @@
 package io.millrace.broker.health;
 
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.LongSupplier;
+import java.util.function.ToLongFunction;
 
-/** How far the clocks of other brokers are from this one's, at least. For any thread. */
+/** What is known of the clocks of other brokers, and what time it is by all of them. For any thread. */
 public final class Clocks {
-    private volatile Map<Integer, Duration> differences = Map.of();
+    /**
+     * What question and answer prove of another clock (Cristian, <i>Probabilistic clock synchronization</i>, 1989): it was read at some time between
+     * the two. Told as how far it is ahead of the monotonic clock here, so that it stays true when the wall clock here is set.
+     */
+    record Reading(long aheadMillisMin, long aheadMillisMax) {
+        /** @param theirMillis what the other clock said, between these two times of the monotonic one */
+        static Reading of(long theirMillis, long askedMillis, long answeredMillis) {
+            // Each of the two clocks tells whole milliseconds only.
+            return new Reading(theirMillis - answeredMillis - 1, theirMillis - askedMillis + 1);
+        }
 
-    /** By broker; of those that have answered lately. Zero: they may agree. */
-    public SortedMap<Integer, Duration> differences() {
-        return new TreeMap<>(differences);
+        /** Of what it allows, the closest to this. */
+        long closestTo(long aheadMillis) {
+            return Math.max(aheadMillisMin, Math.min(aheadMillisMax, aheadMillis));
+        }
     }
 
-    void are(Map<Integer, Duration> all) {
-        differences = Map.copyOf(all);
+    private static final Reading ANY = new Reading(Long.MIN_VALUE, Long.MAX_VALUE);
+
+    private final LongSupplier wallMillis;
+    private final LongSupplier monotonicMillis;
+    private volatile Map<Integer, Reading> others = Map.of();
+    /** Where the median of all clocks may be, wherever this one is. */
+    private volatile Reading median = ANY;
+
+    /** Of this broker's two clocks: the one that tells milliseconds since 1970, and the one that nobody sets. */
+    public Clocks(LongSupplier wallMillis, LongSupplier monotonicMillis) {
+        this.wallMillis = wallMillis;
+        this.monotonicMillis = monotonicMillis;
     }
 
     /**
-     * What question and answer prove (Cristian, <i>Probabilistic clock synchronization</i>, 1989): the other clock was read at some time between
-     * the two.
-     *
-     * @param theirMillis what the other clock said
-     * @param ourMillis what ours said when the answer came
-     * @param roundTripMillis from question to answer
-     * @return by how much they differ, at least; zero if they may agree
+     * Milliseconds since 1970 that a majority of the brokers' clocks have reached: by this one's, unless that is surely ahead of the median or behind it. So
+     * one clock that jumps deletes no records, and makes none too old or too new. Of two that differ the earlier counts; a broker that hears of no other goes by its own.
      */
-    static Duration differAtLeast(long theirMillis, long ourMillis, long roundTripMillis) {
-        long ahead = theirMillis - ourMillis;
-        long behind = ourMillis - roundTripMillis - theirMillis;
-        return Duration.ofMillis(Math.max(0, Math.max(ahead, behind)));
+    public long agreedMillis() {
+        long monotonic = monotonicMillis();
+        return monotonic + median.closestTo(wallMillis() - monotonic);
+    }
+
+    /** How far the clocks of those that have answered lately are from this one's, at least; by broker. Zero: they may agree. */
+    public SortedMap<Integer, Duration> differences() {
+        long ours = wallMillis() - monotonicMillis();
+        SortedMap<Integer, Duration> differences = new TreeMap<>();
+        others.forEach((broker, theirs) ->
+                differences.put(broker, Duration.ofMillis(Math.abs(theirs.closestTo(ours) - ours))));
+        return differences;
+    }
+
+    long wallMillis() {
+        return wallMillis.getAsLong();
+    }
+
+    long monotonicMillis() {
+        return monotonicMillis.getAsLong();
+    }
+
+    /** By broker; of all others that have answered lately. */
+    void are(Map<Integer, Reading> all) {
+        others = Map.copyOf(all);
+        int middle = all.size() / 2; // this clock's place among the others, if it is the median
+        median = new Reading(
+                middle == 0 ? Long.MIN_VALUE : sorted(all.values(), Reading::aheadMillisMin)[middle - 1],
+                all.isEmpty() ? Long.MAX_VALUE : sorted(all.values(), Reading::aheadMillisMax)[middle]);
+    }
+
+    private static long[] sorted(Collection<Reading> readings, ToLongFunction<Reading> bound) {
+        return readings.stream().mapToLong(bound).sorted().toArray();
     }
 }

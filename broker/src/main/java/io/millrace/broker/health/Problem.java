@@ -56,7 +56,7 @@ public enum Problem {
             "Less than twice millrace.disk-reserve is free: give the disk more room, or shorten the retention of topics."),
     CLOCK_SKEW(
             Severity.WARNING,
-            "Let the machines keep their time (NTP). Records without a timestamp get the leader's, and retention goes by it."),
+            "Let the machines keep their time (NTP). Retention, and records without a timestamp, go by the time that a majority of the brokers have."),
     FILE_DESCRIPTORS_LOW(
             Severity.WARNING,
             "Let the process open more files (ulimit -n, LimitNOFILE of systemd; three for each replica) and restart the broker. With none"

@@ -84,7 +84,7 @@ class SubscriptionTest {
                             .frontDoor()),
             new Faults(reason -> {}),
             1_000_000,
-            new FetchCalls(memory),
+            new CallAccounts(memory),
             Runnable::run);
 
     @AfterEach

@@ -7,10 +7,8 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
-import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneOffset;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -22,15 +20,15 @@ class ClockWatchTest {
     private final ActorTestKit kit = ActorTestKit.create(
             ConfigFactory.parseString("akka.actor.provider = local").withFallback(ManualTime.config()));
     private final ManualTime time = ManualTime.get(kit.system());
-    private final Clocks clocks = new Clocks();
+    private final Clocks clocks = aheadBy(Duration.ZERO);
 
     @AfterEach
     void shutDown() {
         kit.shutdownTestKit();
     }
 
-    private ActorRef<ClockWatch.Command> start(int broker, Clocks told, Duration ahead) {
-        return kit.spawn(ClockWatch.create(broker, told, Clock.fixed(NOW.plus(ahead), ZoneOffset.UTC), () -> 0));
+    private static Clocks aheadBy(Duration ahead) {
+        return new Clocks(NOW.plus(ahead)::toEpochMilli, () -> 0);
     }
 
     /** Rounds until these are told: the watches hear of each other, and answer, in their own time. */
@@ -44,25 +42,16 @@ class ClockWatchTest {
 
     @Test
     void tellsHowFarOtherClocksAreAtLeastAndForgetsThoseThatAnswerNoMore() {
-        start(1, clocks, Duration.ZERO);
-        start(2, new Clocks(), Duration.ofMillis(-1));
-        ActorRef<ClockWatch.Command> ahead = start(3, new Clocks(), Duration.ofSeconds(3));
-        start(4, new Clocks(), Duration.ofSeconds(-3));
+        kit.spawn(ClockWatch.create(1, clocks));
+        kit.spawn(ClockWatch.create(2, aheadBy(Duration.ofMillis(-1))));
+        ActorRef<ClockWatch.Command> ahead = kit.spawn(ClockWatch.create(3, aheadBy(Duration.ofSeconds(3))));
+        kit.spawn(ClockWatch.create(4, aheadBy(Duration.ofSeconds(-3))));
 
-        Duration behind = Duration.ofSeconds(3).minusMillis(2); // the round trip, rounded up
-        awaitDifferences(Map.of(2, Duration.ZERO, 3, Duration.ofSeconds(3), 4, behind));
+        Duration surely = Duration.ofSeconds(3).minusMillis(1);
+        awaitDifferences(Map.of(2, Duration.ZERO, 3, surely, 4, surely));
 
         kit.stop(ahead);
-        awaitDifferences(Map.of(2, Duration.ZERO, 4, behind));
-    }
-
-    @Test
-    void aSlowAnswerProvesLess() {
-        assertThat(Clocks.differAtLeast(10_000, 10_600, 500)).isEqualTo(Duration.ofMillis(100));
-        assertThat(Clocks.differAtLeast(10_000, 10_600, 700)).isEqualTo(Duration.ZERO);
-        assertThat(Clocks.differAtLeast(10_600, 10_000, 500))
-                .as("it cannot have been read after the answer came")
-                .isEqualTo(Duration.ofMillis(600));
+        awaitDifferences(Map.of(2, Duration.ZERO, 4, surely));
     }
 
     @Test

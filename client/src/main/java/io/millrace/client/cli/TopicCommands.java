@@ -47,6 +47,7 @@ final class TopicCommands implements Runnable {
             + " max.message.bytes: the largest record; default: as the brokers are configured."
             + " compression.types: those of none, gzip, snappy, lz4, zstd that it takes, separated by commas;"
             + " default: all. min.insync.replicas: with fewer in sync no records are taken; default: 1."
+            + " message.timestamp.after.max.ms: how far in the future a record's time may lie; default: 3600000."
             + " deduplication.window.ms, deduplication.window.records: a record is not written if"
             + " one of the same key and value is among the latest; default: off.";
 

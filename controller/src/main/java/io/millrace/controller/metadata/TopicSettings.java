@@ -26,6 +26,7 @@ import java.util.TreeMap;
  *   compression.types   some of none, gzip,       all of them
  *                       snappy, lz4, zstd
  *   min.insync.replicas 1 to 100                  1; not more than the topic has replicas
+ *   message.timestamp.after.max.ms 1 or more, or unlimited   3600000
  *   deduplication.window.ms        1 to 604800000    none; 120000 if the other is given
  *   deduplication.window.records   1 to 1000000      none; 100000 if the other is given
  * </pre>
@@ -35,6 +36,7 @@ import java.util.TreeMap;
  * @param messageBytesMax the largest record, as a batch of its own; empty if not given
  * @param compression what its batches may be compressed with
  * @param minInSyncReplicas with fewer replicas in sync, a partition's leader among them, no records are taken
+ * @param timestampAheadMillisMax how far a record's timestamp may lie in the future; {@link #NO_LIMIT}: at any time
  * @param deduplication how records are compared by content, if they are
  */
 public record TopicSettings(
@@ -44,6 +46,7 @@ public record TopicSettings(
         OptionalInt messageBytesMax,
         CompressionTypes compression,
         int minInSyncReplicas,
+        long timestampAheadMillisMax,
         Optional<Deduplication> deduplication) {
     /**
      * A record is not written again while one of the same key and value is among the latest of its partition: those of the last
@@ -54,6 +57,10 @@ public record TopicSettings(
     /** The same as {@code Retention.UNLIMITED}, which the metadata does not know. */
     public static final long NO_LIMIT = Long.MAX_VALUE;
 
+    /** Its name and default are Kafka's (KIP-937, KIP-1030). */
+    public static final String TIMESTAMP_AHEAD_MAX = "message.timestamp.after.max.ms";
+
+    private static final long TIMESTAMP_AHEAD_USUAL = 3_600_000;
     private static final String FLUSH_POLICY = "flush.policy";
     private static final String FLUSH_INTERVAL = "flush.interval.ms";
     private static final long FLUSH_INTERVAL_USUAL = 1_000;
@@ -80,6 +87,7 @@ public record TopicSettings(
             MESSAGE_BYTES_MAX,
             CompressionTypes.SETTING,
             MIN_IN_SYNC,
+            TIMESTAMP_AHEAD_MAX,
             DEDUPLICATION_MILLIS,
             DEDUPLICATION_RECORDS);
 
@@ -94,6 +102,7 @@ public record TopicSettings(
             OptionalInt.empty(),
             CompressionTypes.ANY,
             1,
+            TIMESTAMP_AHEAD_USUAL,
             Optional.empty());
 
     /**
@@ -115,6 +124,7 @@ public record TopicSettings(
                 : OptionalInt.of((int) number(MESSAGE_BYTES_MAX, messageBytes, MESSAGE_BYTES_MAX_MAX));
         String compression = left.remove(CompressionTypes.SETTING);
         int minInSync = (int) number(MIN_IN_SYNC, taken(left, MIN_IN_SYNC, "1"), MIN_IN_SYNC_MAX);
+        long timestampAhead = limit(left, TIMESTAMP_AHEAD_MAX).orElse(TIMESTAMP_AHEAD_USUAL);
         Optional<Deduplication> deduplication = deduplication(left);
         if (!left.isEmpty()) {
             throw unknown(left.firstKey());
@@ -126,6 +136,7 @@ public record TopicSettings(
                 messageBytesMax,
                 compression == null ? CompressionTypes.ANY : CompressionTypes.of(compression),
                 minInSync,
+                timestampAhead,
                 deduplication);
     }
 
@@ -241,6 +252,9 @@ public record TopicSettings(
         }
         if (minInSyncReplicas > 1) {
             all.put(MIN_IN_SYNC, Integer.toString(minInSyncReplicas));
+        }
+        if (timestampAheadMillisMax != TIMESTAMP_AHEAD_USUAL) {
+            all.put(TIMESTAMP_AHEAD_MAX, textOf(timestampAheadMillisMax));
         }
         deduplication.ifPresent(window -> {
             all.put(DEDUPLICATION_MILLIS, Long.toString(window.windowMillis()));

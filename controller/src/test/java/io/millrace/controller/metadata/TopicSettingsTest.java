@@ -52,6 +52,14 @@ class TopicSettingsTest {
     }
 
     @Test
+    void recordsMayBeAnHourAheadUnlessItIsSaidOtherwise() {
+        assertThat(TopicSettings.DEFAULT.timestampAheadMillisMax()).isEqualTo(3_600_000);
+        TopicSettings any = TopicSettings.of(Map.of("message.timestamp.after.max.ms", "unlimited"));
+        assertThat(any.timestampAheadMillisMax()).isEqualTo(TopicSettings.NO_LIMIT);
+        assertThat(any.toMap()).containsEntry("message.timestamp.after.max.ms", "unlimited");
+    }
+
+    @Test
     void messagesCanBeKeptSmall() {
         assertThat(TopicSettings.DEFAULT.messageBytesMax()).isEmpty();
         assertThat(TopicSettings.of(Map.of("max.message.bytes", "1000")).toMap())

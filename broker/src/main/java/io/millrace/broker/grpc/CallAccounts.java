@@ -17,8 +17,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Opens an account of {@link AnswerMemory} for each call that reads, which the service finds again. Thread-safe. */
-final class FetchCalls {
+/** Opens an account of {@link AnswerMemory} for each call that reads or writes records, which the service finds again. Thread-safe. */
+final class CallAccounts {
     /** Akka gRPC passes nothing of a request to a service but its headers. */
     private static final String HEADER = "millrace-call";
     /** An answer below this is sent as it is: it takes no room worth counting. */
@@ -30,7 +30,7 @@ final class FetchCalls {
     private final Map<String, AnswerMemory.Account> open = new ConcurrentHashMap<>();
     private final AtomicLong last = new AtomicLong();
 
-    FetchCalls(AnswerMemory memory) {
+    CallAccounts(AnswerMemory memory) {
         this.memory = memory;
     }
 

@@ -1,0 +1,70 @@
+package io.millrace.broker.health;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class ClocksTest {
+    private static final long NOW = 1_800_000_000_000L;
+    private static final long YEAR = Duration.ofDays(365).toMillis();
+
+    private long wall = NOW;
+    private long monotonic = 5_000;
+    private final Clocks clocks = new Clocks(() -> wall, () -> monotonic);
+
+    /** Just now, each to a question that was asked so long ago. */
+    private void othersSay(long roundTripMillis, long... theirMillis) {
+        Map<Integer, Clocks.Reading> readings = new HashMap<>();
+        for (long said : theirMillis) {
+            readings.put(readings.size(), Clocks.Reading.of(said, monotonic - roundTripMillis, monotonic));
+        }
+        clocks.are(readings);
+    }
+
+    @Test
+    void aSlowAnswerProvesLess() {
+        othersSay(500, NOW - 600, NOW - 400, NOW + 600);
+        assertThat(clocks.differences().values())
+                .containsExactly(Duration.ofMillis(99), Duration.ZERO, Duration.ofMillis(599));
+    }
+
+    @Test
+    void aClockThatMayBeRightIsTakenAsItIs() {
+        othersSay(3_000, NOW - 2_900, NOW - 2_800);
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW);
+        othersSay(0, NOW + YEAR, NOW);
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW);
+        othersSay(0, NOW - YEAR, NOW);
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW);
+    }
+
+    @Test
+    void aClockThatJumpsIsOverruledBeforeAnybodyIsAskedAgain() {
+        othersSay(0, NOW, NOW);
+        monotonic += 7_000;
+        wall = NOW + YEAR;
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW + 7_001);
+        wall = NOW - YEAR;
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW + 6_999);
+    }
+
+    @Test
+    void twoOfFiveThatAreAheadAreOverruled() {
+        wall = NOW + YEAR;
+        othersSay(0, NOW, NOW + YEAR, NOW, NOW);
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW + 1);
+    }
+
+    @Test
+    void ofTwoTheEarlierCountsAndOneAloneIsBelieved() {
+        othersSay(0, NOW + YEAR);
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW);
+        othersSay(0, NOW - YEAR);
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW - YEAR + 1);
+        othersSay(0);
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW);
+    }
+}
