@@ -393,7 +393,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 health,
                 diskReport,
                 answers,
-                clocks::agreedMillis,
+                clocks::latestMillis,
                 metrics.requests()::failed);
         management.complete(new ManagementBackend.Parts(
                 settings.brokerId(),

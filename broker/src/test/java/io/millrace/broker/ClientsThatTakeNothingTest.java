@@ -32,9 +32,11 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Clients that ask for far more than a broker may keep for them, and never read an answer. */
+@Timeout(120)
 class ClientsThatTakeNothingTest {
     private static final int MIB = 1 << 20;
     private static final int ROOM = 8 * MIB;
@@ -132,6 +134,33 @@ class ClientsThatTakeNothingTest {
             while (held(broker) > 0) {
                 Thread.onSpinWait();
             }
+        }
+    }
+
+    @Test
+    void refusalsThatTellOfManyBadRecordsCountAsWell(@TempDir Path directory) throws Exception {
+        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.answer-bytes", ROOM + ""))) {
+            fill(broker);
+            Record bad = Record.newBuilder().setTimestampMillis(-1).build();
+            ClientCall<ProduceStreamRequest, ?> stream =
+                    begin(open(broker), MessageServiceGrpc.getProduceStreamMethod());
+            for (int i = 0; i < 2_000; i++) {
+                stream.sendMessage(ProduceStreamRequest.newBuilder()
+                        .setRequest(ProduceRequest.newBuilder()
+                                .setTopic("wanted")
+                                .setRecords(Records.newBuilder().addAllRecords(Collections.nCopies(10, bad))))
+                        .build());
+            }
+            while (!broker.http("/metrics").body().contains("OVERLOADED")) {
+                Thread.onSpinWait();
+            }
+            assertThat(held(broker)).isLessThan(ROOM / 8.0);
+            channels.forEach(ManagedChannel::shutdownNow);
+            while (held(broker) > 0) {
+                Thread.onSpinWait();
+            }
+        } finally {
+            channels.forEach(ManagedChannel::shutdownNow);
         }
     }
 

@@ -185,12 +185,12 @@ public final class Consumer implements AutoCloseable {
      * the group in the background; partitions come, and may go again, during {@link #poll} or {@link #forEach}, and begin where the
      * group has committed, or as {@link ConsumerSettings#reset} says. Called again, it changes what is read: partitions of topics that
      * stay do not pause. A topic that does not exist yet is read when it does. If the group refuses a change (a name or pattern that
-     * cannot be), {@link #poll} or {@link #forEach} says so once, and what was read before still is.
+     * cannot be), {@link #poll} or {@link #forEach} says so once, and the subscription before it goes on, with its listener.
      *
      * @throws IllegalStateException if the settings name no group, or partitions were assigned
      */
     public void subscribe(Collection<String> topics, RebalanceListener listener) {
-        subscribe(new GroupMember.Subscription(List.copyOf(topics), ""), listener);
+        subscribe(new GroupMember.Subscription(List.copyOf(topics), "", listener));
     }
 
     /** As {@link #subscribe(String, RebalanceListener)}, without a listener. */
@@ -204,17 +204,17 @@ public final class Consumer implements AutoCloseable {
      * @throws IllegalStateException if the settings name no group, or partitions were assigned
      */
     public void subscribe(String pattern, RebalanceListener listener) {
-        subscribe(new GroupMember.Subscription(List.of(), pattern), listener);
+        subscribe(new GroupMember.Subscription(List.of(), pattern, listener));
     }
 
-    private void subscribe(GroupMember.Subscription what, RebalanceListener newListener) {
+    private void subscribe(GroupMember.Subscription what) {
         GroupReading reads = requireGroup();
         synchronized (this) {
             checkOpen();
             if (!reads.isSubscribed() && !feeds.isEmpty()) {
                 throw new IllegalStateException("partitions are assigned to this consumer: assign none first");
             }
-            reads.subscribe(what, newListener);
+            reads.subscribe(what);
         }
     }
 

@@ -43,8 +43,8 @@ import org.jspecify.annotations.Nullable;
  * up, so that nothing of the application is called on any other.
  */
 final class GroupMember {
-    /** What the group reads. */
-    record Subscription(List<String> topics, String pattern) {
+    /** What the group reads, and who hears of the partitions. */
+    record Subscription(List<String> topics, String pattern, RebalanceListener listener) {
         Subscription {
             topics = List.copyOf(topics);
         }
@@ -71,6 +71,8 @@ final class GroupMember {
     private @Nullable Subscription subscription;
     /** The last that the coordinator has answered to; null before the first. */
     private @Nullable Subscription accepted;
+    /** The heartbeat that told it. */
+    private long acceptedBeat;
     /** Why the one after that was not taken: the application has not heard. */
     private @Nullable MillraceException refusal;
     /** Not told to the coordinator yet. */
@@ -223,6 +225,10 @@ final class GroupMember {
         heartbeat();
     }
 
+    synchronized RebalanceListener listener() {
+        return subscription == null ? RebalanceListener.NONE : subscription.listener();
+    }
+
     /** Once: why it reads what it did before, and not what it was told to since. Null if it does. */
     synchronized @Nullable MillraceException takeRefusal() {
         MillraceException taken = refusal;
@@ -347,8 +353,9 @@ final class GroupMember {
                 return;
             }
             troubles = 0;
-            if (told != null && (accepted == null || told.equals(subscription))) {
+            if (told != null && mine > acceptedBeat) {
                 accepted = told;
+                acceptedBeat = mine;
             }
             aliveSinceNanos = Math.max(aliveSinceNanos, sentNanos);
             heartbeatInterval = Duration.ofMillis(answer.getHeartbeatIntervalMillis());

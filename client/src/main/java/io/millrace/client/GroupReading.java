@@ -44,7 +44,6 @@ final class GroupReading {
     private final Timers timers;
     private final Partitions partitions;
     private final Duration autoCommit;
-    private volatile RebalanceListener listener = RebalanceListener.NONE;
     private volatile boolean subscribed;
     /** By this consumer itself, as far as it knows. */
     private final Map<TopicPartition, Long> committed = new ConcurrentHashMap<>();
@@ -83,9 +82,8 @@ final class GroupReading {
         return subscribed;
     }
 
-    void subscribe(GroupMember.Subscription what, RebalanceListener newListener) {
+    void subscribe(GroupMember.Subscription what) {
         subscribed = true;
-        listener = newListener;
         member.subscribe(what);
     }
 
@@ -219,14 +217,14 @@ final class GroupReading {
     private void lose(Set<TopicPartition> lost) {
         lost.forEach(this::forget);
         if (!lost.isEmpty()) {
-            listener.onLost(lost);
+            member.listener().onLost(lost);
         }
     }
 
     private void revoke(Set<TopicPartition> revoked, Duration patience) {
         await(commitLast(revoked), patience);
         try {
-            listener.onRevoked(revoked);
+            member.listener().onRevoked(revoked);
         } finally {
             revoked.forEach(this::forget);
         }
@@ -255,7 +253,7 @@ final class GroupReading {
             }
         }
         if (!begun.isEmpty()) {
-            listener.onAssigned(begun);
+            member.listener().onAssigned(begun);
         }
     }
 

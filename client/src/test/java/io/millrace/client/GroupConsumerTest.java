@@ -654,7 +654,7 @@ class GroupConsumerTest {
         consumer.subscribe(List.of("orders"), listener("one"));
         pollUntil(() -> heard.size() == 1, new ArrayList<>(), consumer);
 
-        consumer.subscribe("(", listener("one"));
+        consumer.subscribe("(");
         assertThatThrownBy(() -> consumer.poll(PATIENCE))
                 .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
                         .isEqualTo(FailureReason.INVALID_REQUEST));

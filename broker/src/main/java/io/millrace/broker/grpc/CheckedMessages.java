@@ -19,7 +19,7 @@ final class CheckedMessages {
     /** About what the result of a message takes on the heap, in bytes: of a good one, and of a bad one. */
     private static final long RESULT_BYTES = 100;
 
-    private static final long ERROR_BYTES = 600;
+    static final long ERROR_BYTES = 600;
 
     /** Behind all others. */
     private static final DuplicateRecord NONE = new DuplicateRecord(Integer.MAX_VALUE, -1);

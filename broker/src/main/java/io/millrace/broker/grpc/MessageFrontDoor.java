@@ -6,6 +6,7 @@ import akka.stream.KillSwitches;
 import akka.stream.SharedKillSwitch;
 import akka.stream.javadsl.Source;
 import io.millrace.broker.Failure;
+import io.millrace.broker.FailureException;
 import io.millrace.broker.ProducerIds;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.Request;
@@ -133,7 +134,7 @@ final class MessageFrontDoor implements MessageServicePowerApi {
                             thrown == null ? answer(id).setResponse(response).build() : failed(id, thrown))
                     .thenApply(answer -> new Answer<>(answer, room::release));
         } catch (RuntimeException e) {
-            return CompletableFuture.completedFuture(new Answer<>(failed(id, e), room::release));
+            return CompletableFuture.completedFuture(new Answer<>(refusal(id, e, room), room::release));
         }
     }
 
@@ -141,15 +142,33 @@ final class MessageFrontDoor implements MessageServicePowerApi {
     private CompletionStage<ProduceResponse> produce(
             ProduceRequest request, long timeoutMillis, ClientWrites writes, AnswerMemory.Room room) {
         ProduceIntake.Accepted accepted = intake.accept(request);
-        long answerBytes = accepted.answerBytesMax();
-        if (answerBytes >= COUNTED_BYTES_MIN) {
-            room.fill(answerBytes);
-        }
+        fillIfLarge(room, accepted.answerBytesMax());
         Request.Produce produce = accepted.produce();
         return produce == null
                 ? CompletableFuture.completedFuture(nothingWritten(accepted))
                 : writes.send(accepted.target(), produce, gateway.nowMillis() + timeoutMillis)
                         .thenApply(reply -> produced(accepted, reply));
+    }
+
+    /** Of a request of which nothing was written; OVERLOADED in its place if there is no room to tell of its bad messages. */
+    private ProduceStreamResponse refusal(long id, RuntimeException why, AnswerMemory.Room room) {
+        room.release();
+        ProduceStreamResponse refusal = failed(id, why);
+        try {
+            fillIfLarge(
+                    room,
+                    CheckedMessages.ERROR_BYTES
+                            * refusal.getError().getRejections().getFirstCount());
+            return refusal;
+        } catch (FailureException full) {
+            return failed(id, full);
+        }
+    }
+
+    private static void fillIfLarge(AnswerMemory.Room room, long bytes) {
+        if (bytes >= COUNTED_BYTES_MIN) {
+            room.fill(bytes);
+        }
     }
 
     @Override

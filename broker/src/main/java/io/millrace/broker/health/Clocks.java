@@ -42,12 +42,20 @@ public final class Clocks {
     }
 
     /**
-     * Milliseconds since 1970 that a majority of the brokers' clocks have reached: by this one's, unless that is surely ahead of the median or behind it. So
-     * one clock that jumps deletes no records, and makes none too old or too new. Of two that differ the earlier counts; a broker that hears of no other goes by its own.
+     * Milliseconds since 1970 that most clocks of this broker and those that answer it have reached: by this one's, unless that is surely ahead of the median or behind it. So
+     * one clock that jumps deletes no records. Of two that differ the earlier counts; a broker that hears of no other goes by its own.
      */
     public long agreedMillis() {
         long monotonic = monotonicMillis();
         return monotonic + median.closestTo(wallMillis() - monotonic);
+    }
+
+    /**
+     * That, or this broker's own time if it is later: for what does harm when it is too early, as refusing records and stamping them does. What is known
+     * of the others falls behind while a machine is suspended, and the only other that answers may be the one that is wrong.
+     */
+    public long latestMillis() {
+        return Math.max(wallMillis(), agreedMillis());
     }
 
     /** How far the clocks of those that have answered lately are from this one's, at least; by broker. Zero: they may agree. */

@@ -56,7 +56,7 @@ public enum Problem {
             "Less than twice millrace.disk-reserve is free: give the disk more room, or shorten the retention of topics."),
     CLOCK_SKEW(
             Severity.WARNING,
-            "Let the machines keep their time (NTP). Retention, and records without a timestamp, go by the time that a majority of the brokers have."),
+            "Let the machines keep their time (NTP). Retention goes by the time that most brokers have; records without a timestamp get that, or their broker's if it is later."),
     FILE_DESCRIPTORS_LOW(
             Severity.WARNING,
             "Let the process open more files (ulimit -n, LimitNOFILE of systemd; three for each replica) and restart the broker. With none"

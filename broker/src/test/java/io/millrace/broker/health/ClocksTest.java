@@ -67,4 +67,21 @@ class ClocksTest {
         othersSay(0);
         assertThat(clocks.agreedMillis()).isEqualTo(NOW);
     }
+
+    @Test
+    void afterASuspensionNothingIsTooNewAndNothingGoesTooEarly() {
+        othersSay(0, NOW, NOW);
+        wall = NOW + YEAR; // and the monotonic clock has stood still
+        assertThat(clocks.latestMillis()).isEqualTo(NOW + YEAR);
+        assertThat(clocks.agreedMillis()).isEqualTo(NOW + 1);
+    }
+
+    @Test
+    void aClockThatIsBehindMakesNothingTooNewWhetherItIsThisOrTheOnlyOther() {
+        othersSay(0, NOW - YEAR);
+        assertThat(clocks.latestMillis()).isEqualTo(NOW);
+        othersSay(0, NOW, NOW);
+        wall = NOW - YEAR;
+        assertThat(clocks.latestMillis()).isEqualTo(NOW - 1);
+    }
 }
