@@ -10,8 +10,11 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Who founds the cluster, and that there is only ever one, with real processes. */
+@Execution(ExecutionMode.CONCURRENT) // each waits for timeouts, and they are the last to run
 class FoundingTest {
     @Test
     void anyMajorityFoundsTheClusterAndWhoIsLeftAloneComesBackByItself(@TempDir Path directory) throws Exception {
