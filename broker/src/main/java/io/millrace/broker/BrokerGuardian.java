@@ -223,7 +223,10 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 BrokerReachability.create(directory, brokerWatch, member -> self.tell(new MemberUp(member))),
                 "broker-reachability");
         this.limits = new GroupMachine.Limits(
-                GROUPS_MAX, GROUP_MEMBERS_MAX, settings.groupOffsetsRetention().toMillis());
+                GROUPS_MAX,
+                GROUP_MEMBERS_MAX,
+                settings.groupOffsetsRetention().toMillis(),
+                settings.raft().deposedMillisMax());
         ActorRef<GroupCoordinators.Command> coordinators = context.spawn(
                 GroupCoordinators.create(
                         directory,

@@ -167,7 +167,11 @@ final class GroupMember {
 
     /** Whether nothing may be given out: nobody has heard of this member for a session, and others may have its partitions (rule 3); or they do. */
     synchronized boolean isSuspended() {
-        return !lost.isEmpty() || timers.nanoTime() - aliveSinceNanos > sessionTimeout.toNanos();
+        return !lost.isEmpty() || isUnheard();
+    }
+
+    private boolean isUnheard() {
+        return timers.nanoTime() - aliveSinceNanos > sessionTimeout.toNanos();
     }
 
     /** What the application must hear of first. */
@@ -357,6 +361,7 @@ final class GroupMember {
                 accepted = told;
                 acceptedBeat = mine;
             }
+            boolean hadStopped = isUnheard();
             aliveSinceNanos = Math.max(aliveSinceNanos, sentNanos);
             heartbeatInterval = Duration.ofMillis(answer.getHeartbeatIntervalMillis());
             sessionTimeout = Duration.ofMillis(answer.getSessionTimeoutMillis());
@@ -369,6 +374,11 @@ final class GroupMember {
             if (member.answered(answer.getMemberEpoch(), assignment)) {
                 offsets.keySet().retainAll(member.toBegin());
             }
+            if (hadStopped) { // rule 3: others may have them already
+                Set<Owned> missing = member.toLetGo();
+                missing.forEach(owned -> lost.add(owned.partition()));
+                member.letGo(missing);
+            }
             isLast = mine == beat;
         }
         changed.run();
@@ -380,6 +390,7 @@ final class GroupMember {
 
     private void troubled(long mine, GroupMembership member, Subscription meant, MillraceException trouble) {
         Duration pause;
+        boolean goesOn;
         synchronized (this) {
             if (member != membership) {
                 return;
@@ -402,11 +413,14 @@ final class GroupMember {
                 lose();
                 failure = trouble;
             }
+            goesOn = membership != null;
             troubles++;
             pause = clientSettings.retryPolicy().backoff(troubles, random);
         }
         changed.run();
-        timers.schedule(pause, this::heartbeat);
+        if (goesOn) { // else it might meet the next membership, and join beside its first heartbeat
+            timers.schedule(pause, this::heartbeat);
+        }
     }
 
     private static boolean isOfSubscription(MillraceException trouble) {

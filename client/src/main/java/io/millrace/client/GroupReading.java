@@ -202,7 +202,7 @@ final class GroupReading {
         }
     }
 
-    /** The membership ends, and these were all it had. Returns those that the application still takes for its own. */
+    /** These are gone, and all that was on its way out is among them. Returns those that the application still takes for its own. */
     private Set<TopicPartition> notRevokedYet(Set<TopicPartition> all) {
         Set<TopicPartition> rest = new HashSet<>(all);
         leaving.forEach(each -> rest.removeAll(names(each.partitions())));

@@ -611,6 +611,21 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 2, records, consumer);
     }
 
+    @Test
+    void whatIsMissingInTheFirstAnswerAfterSuchASilenceIsLostAndNotRevoked() {
+        cluster.createTopic("orders", 1);
+        cluster.createTopic("returns", 1);
+        Consumer consumer = consumer(MANUAL);
+        consumer.subscribe(List.of("orders", "returns"), listener("one"));
+        pollUntil(() -> consumer.assignment().size() == 2, new ArrayList<>(), consumer);
+        synchronized (cluster.groups()) {
+            fixture.timers.pass(Duration.ofSeconds(31));
+            consumer.subscribe(List.of("orders"), listener("one"));
+        }
+        pollUntil(() -> consumer.assignment().equals(partitions("orders", 0)), new ArrayList<>(), consumer);
+        assertThat(heard).last().isEqualTo("one lost [0]");
+    }
+
     /** Rule 4. */
     @Test
     void aPartitionWhoseWorkerTakesTooLongIsLostAndTheOtherStays() {

@@ -10,9 +10,8 @@ import io.millrace.partition.raft.Payload;
 import io.millrace.partition.replica.RaftEvent;
 import io.millrace.partition.sim.Property;
 import io.millrace.partition.sim.SimulatedBrokers;
+import io.millrace.partition.sim.SimulatedGroup;
 import io.millrace.partition.sim.StateMachine;
-import io.millrace.protocol.record.RecordBatch;
-import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -142,11 +141,7 @@ final class CommandHistory {
                 state.apply(entry);
                 return;
             }
-            ByteBuffer payload = ByteBuffer.wrap(
-                    entry.payload().array(),
-                    entry.payload().arrayOffset(),
-                    entry.payload().sizeBytes());
-            long number = payload.getLong(payload.position() + RecordBatch.HEADER_SIZE);
+            long number = SimulatedGroup.valueOf(entry);
             Payload command = MetadataCodec.encode(proposed(number).command());
             MetadataResult result = state.resultOf(new Entry(entry.index(), entry.term(), entry.type(), command))
                     .orElseThrow();

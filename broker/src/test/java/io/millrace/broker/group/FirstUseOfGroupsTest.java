@@ -45,7 +45,7 @@ class FirstUseOfGroupsTest {
             () -> known,
             new PartitionGateway(List.of(router.ref()), () -> 0, () -> Long.MAX_VALUE, () -> 100, Traffic.NONE),
             new TopicChanges(KIT.system(), controller.ref(), () -> known.appliedIndex()),
-            new GroupMachine.Limits(100, 100, 1_000),
+            new GroupMachine.Limits(100, 100, 1_000, 2_000),
             3);
 
     @AfterAll

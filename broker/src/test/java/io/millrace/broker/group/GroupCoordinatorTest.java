@@ -85,7 +85,7 @@ class GroupCoordinatorTest {
                 TERM,
                 partition.ref(),
                 new GroupCoordinatorSettings(
-                        new GroupMachine.Limits(100, 10, 1_000_000_000L),
+                        new GroupMachine.Limits(100, 10, 1_000_000_000L, 2_000),
                         Assignors.builtIn(),
                         view,
                         () -> nowMillis,

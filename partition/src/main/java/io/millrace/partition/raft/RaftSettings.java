@@ -85,6 +85,11 @@ public record RaftSettings(
         return electionTimeoutMillisMax + patienceMillis;
     }
 
+    /** For so long a leader that is cut off may go on believing that it leads, if its process runs: the others may have elected at once. */
+    public long deposedMillisMax() {
+        return silenceMillisMax() + electionTimeoutMillisMin;
+    }
+
     public RaftSettings withQuiesceAfterMillis(long millis) {
         return copy(commitNoticeMillis, millis, readLeaseMillis, patienceMillis, sparing);
     }

@@ -307,7 +307,10 @@ final class Partition {
         return serving;
     }
 
-    /** Whether there was room. */
+    long term() {
+        return term;
+    }
+
     void produce(Produce request) {
         tell(() -> {
             if (serving && waiting.size() < WAITING_MAX) {

@@ -126,6 +126,11 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
                         && !site.network.isCut(new NodeId(to), new NodeId(from)));
     }
 
+    /** For what runs on no broker, such as clients: by the time of the world. */
+    public void after(long micros, Runnable what) {
+        site.timeline.after(micros, what);
+    }
+
     /** Arrives late or never, at whatever process is there then. */
     public void send(int from, int to, Consumer<P> message) {
         if (from == to) {

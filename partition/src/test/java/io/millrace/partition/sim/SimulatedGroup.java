@@ -1,14 +1,18 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.Entry;
 import io.millrace.partition.raft.Input;
 import io.millrace.partition.raft.Membership;
 import io.millrace.partition.raft.NodeId;
+import io.millrace.protocol.record.RecordBatch;
+import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.stream.Collectors;
@@ -126,6 +130,14 @@ public final class SimulatedGroup {
         return shell != null && shell.partition().isServing();
     }
 
+    /** In which term that is so; empty if it is not. */
+    public OptionalLong termServedBy(int broker) {
+        Shell shell = shell(broker);
+        return shell != null && shell.partition().isServing()
+                ? OptionalLong.of(shell.partition().term())
+                : OptionalLong.empty();
+    }
+
     /** Who leads, as the member there believes. */
     public OptionalInt leaderKnownTo(int broker) {
         Shell shell = shell(broker);
@@ -154,6 +166,11 @@ public final class SimulatedGroup {
     /** A value that somebody wants appended. No other will ever be the same. */
     public long nextValue() {
         return world.history.append(1);
+    }
+
+    /** Of an entry that {@link #append} has made. */
+    public static long valueOf(Entry entry) {
+        return ByteBuffer.wrap(entry.payload().toByteArray()).getLong(RecordBatch.HEADER_SIZE);
     }
 
     /** Asks the member there to append it: nothing comes of that if it does not lead, or has too much to do. */

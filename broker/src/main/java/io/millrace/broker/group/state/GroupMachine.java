@@ -26,9 +26,6 @@ import java.util.TreeSet;
  * answers, since its clock began before ours. See {@code groups.proto} for the members' side.
  */
 public final class GroupMachine {
-    /** A coordinator that has been deposed without knowing may tell members for so long that all is well. */
-    private static final long FAIL_OVER_GRACE_MILLIS = 2_000;
-
     /** So often, at most, it is noted how long groups have been empty. */
     private static final long EMPTY_NOTED_EVERY_MILLIS = 3_600_000;
 
@@ -38,8 +35,10 @@ public final class GroupMachine {
      * @param groupsMax of one coordinator
      * @param membersMax of one group
      * @param offsetsRetentionMillis for which a group without members is remembered
+     * @param deposedMillisMax for which a coordinator that has been deposed without knowing may tell members that all is well; its successor gives
+     *     them so much more time
      */
-    public record Limits(int groupsMax, int membersMax, long offsetsRetentionMillis) {
+    public record Limits(int groupsMax, int membersMax, long offsetsRetentionMillis, long deposedMillisMax) {
         private long emptyNotedEveryMillis() {
             return Math.max(1, Math.min(EMPTY_NOTED_EVERY_MILLIS, offsetsRetentionMillis / 10));
         }
@@ -66,7 +65,7 @@ public final class GroupMachine {
         this.targets = new Targets(assignors);
         this.limits = limits;
         this.emptyNotedMillis = nowMillis;
-        table.groups().values().forEach(group -> takeOver(group, nowMillis + FAIL_OVER_GRACE_MILLIS, nowMillis));
+        table.groups().values().forEach(group -> takeOver(group, nowMillis + limits.deposedMillisMax(), nowMillis));
     }
 
     private void takeOver(Group group, long sinceMillis, long nowMillis) {
@@ -77,7 +76,7 @@ public final class GroupMachine {
             Sessions.Key key = new Sessions.Key(group.name(), id);
             sessions.heard(key, sinceMillis + member.membership().sessionTimeoutMillis());
             if (!member.revoking().isEmpty()) {
-                sessions.revokes(key, revokedBy(member, sinceMillis));
+                sessions.revokes(key, member.membership(), sinceMillis);
             }
         });
     }
@@ -209,8 +208,11 @@ public final class GroupMachine {
         }
         step.emit(new Fact.MemberIs(name, heartbeat.memberId(), member));
         emptySince.remove(name);
-        sessions.heard(
-                new Sessions.Key(name, heartbeat.memberId()), step.nowMillis + membership.sessionTimeoutMillis());
+        Sessions.Key key = new Sessions.Key(name, heartbeat.memberId());
+        sessions.heard(key, step.nowMillis + membership.sessionTimeoutMillis());
+        // This may be a repetition that comes after its member has expired: then that one, with its earlier epoch, is
+        // fenced.
+        sessions.seen(key, epoch);
         Group group = table.group(name).orElseThrow();
         if (namesake.isEmpty() || !namesake.get().getValue().membership().equals(membership)) {
             retarget(group, step);
@@ -355,15 +357,9 @@ public final class GroupMachine {
                         group.name(), id, member.withOwned(owned, revoking, step.newEpoch(group.name()))));
             }
             if (revokes) {
-                sessions.revokes(new Sessions.Key(group.name(), id), revokedBy(member, step.nowMillis));
+                sessions.revokes(new Sessions.Key(group.name(), id), member.membership(), step.nowMillis);
             }
         }
-    }
-
-    /** Whoever has not heard of it in a session has stopped by itself; whoever has heard of it has the time that it asked for. */
-    private static long revokedBy(Member member, long nowMillis) {
-        Membership membership = member.membership();
-        return nowMillis + membership.sessionTimeoutMillis() + membership.rebalanceTimeoutMillis();
     }
 
     // -------------------------------------------------------------------------------------------------------- offsets

@@ -36,7 +36,7 @@ final class Sessions {
 
     /** The member lives, until then at least. */
     void heard(Key key, long untilMillis) {
-        change(key, session -> session.expiresMillis = untilMillis);
+        change(key, session -> session.expiresMillis = Math.max(session.expiresMillis, untilMillis));
     }
 
     void seen(Key key, long epoch) {
@@ -49,9 +49,15 @@ final class Sessions {
                 .orElse(0L);
     }
 
-    /** The member has to let go of something. */
-    void revokes(Key key, long untilMillis) {
-        change(key, session -> session.revokedMillis = untilMillis);
+    /**
+     * The member has to let go of something. If it does not hear of that, it stops by itself when its session is over; if it does, it has the time that
+     * it asked for.
+     */
+    void revokes(Key key, Membership membership, long nowMillis) {
+        change(key, session -> {
+            long unheard = Math.max(session.expiresMillis, nowMillis + membership.sessionTimeoutMillis());
+            session.revokedMillis = unheard + membership.rebalanceTimeoutMillis();
+        });
     }
 
     /** It has heard of that. */

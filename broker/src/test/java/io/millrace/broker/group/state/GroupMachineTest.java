@@ -18,7 +18,7 @@ class GroupMachineTest {
     private static final long SESSION = 30_000;
     private static final long REBALANCE = 300_000;
     private static final long WEEK = 7 * 24 * 3_600_000L;
-    private static final GroupMachine.Limits LIMITS = new GroupMachine.Limits(3, 5, WEEK);
+    private static final GroupMachine.Limits LIMITS = new GroupMachine.Limits(3, 5, WEEK, 2_000);
 
     private long now = 1_000;
     private Topics topics = topics(4, 9);
@@ -322,6 +322,30 @@ class GroupMachineTest {
         assertThat(assigned(heartbeat("a", half.memberEpoch(), half.assignment())))
                 .isEqualTo(half);
         assertThat(assigned(heartbeat("b", 2, List.of())).assignment()).hasSize(2);
+    }
+
+    /** The next heartbeat may reach the deposed one, and be the last that is answered. */
+    @Test
+    void aHeartbeatDoesNotTakeAwayTheTimeThatIsAllowedForADeposedCoordinator() {
+        GroupReply.Assigned a = assigned(join("a", of("t")));
+        machine = newMachine();
+        heartbeat("a", a.memberEpoch(), a.assignment());
+        later(SESSION + LIMITS.deposedMillisMax() - 1);
+        assertThat(committed.group(G).orElseThrow().members()).containsKey("a");
+        later(1);
+        assertThat(committed.group(G).orElseThrow().members()).isEmpty();
+    }
+
+    /** Seed 589 of the simulation with Raft. */
+    @Test
+    void aJoinThatComesAgainAfterItsMemberHasExpiredDoesNotBringThatBack() {
+        GroupReply.Assigned a = assigned(join("a", of("t")));
+        later(SESSION);
+        join("b", of("t"));
+        join("a", of("t"));
+
+        assertThat(refused(heartbeat("a", a.memberEpoch(), a.assignment())))
+                .isInstanceOf(Failure.FencedMemberEpoch.class);
     }
 
     @Test

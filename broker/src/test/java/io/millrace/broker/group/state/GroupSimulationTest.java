@@ -2,7 +2,6 @@ package io.millrace.broker.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.group.state.GroupSimulation.Flaw;
 import java.util.OptionalLong;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -12,7 +11,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** Thousands of schedules; a failure names its seed, and {@code new GroupSimulation(seed, Flaw.NONE).run(STEPS)} replays it. */
 class GroupSimulationTest {
     private static final int STEPS = 4_000;
-    private static final int SEEDS = Integer.getInteger("millrace.groups.seeds", 100);
+    private static final int SEEDS = Integer.getInteger("millrace.groups.seeds", 200);
 
     @Test
     void whateverHappensPartitionsHaveOneOwnerAndOffsetsGoForward() {
@@ -26,9 +25,9 @@ class GroupSimulationTest {
             } catch (AssertionError | RuntimeException e) {
                 throw new AssertionError("seed " + seed, e);
             }
-            rebalances += simulation.rebalances;
+            rebalances += simulation.members.rebalances;
             failOvers += simulation.failOvers;
-            commits += simulation.commits;
+            commits += simulation.members.commits;
         }
         // Else it has shown nothing.
         assertThat(rebalances).isGreaterThan(10 * SEEDS);
@@ -44,6 +43,7 @@ class GroupSimulationTest {
                 .filter(seed -> isBroken(seed, flaw))
                 .findFirst();
 
+        System.out.printf("%s: %s%n", flaw, found);
         assertThat(found).as("a seed that shows %s", flaw).isPresent();
     }
 
@@ -51,7 +51,7 @@ class GroupSimulationTest {
         try {
             new GroupSimulation(seed, flaw).run(STEPS);
             return false;
-        } catch (GroupSimulation.Broken expected) {
+        } catch (SimulatedMembers.Broken expected) {
             return true;
         }
     }
