@@ -469,7 +469,10 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     /** Each replica that leads decides for itself. */
     private Behavior<Command> onCleanUp() {
-        long nowMillis = clocks.agreedMillis();
+        // Unconfirmed, it is 1970: nothing goes for its age, while what is too much still does (decision 033).
+        long nowMillis = view.current().brokers().size() == 1
+                ? clocks.agreedMillis()
+                : clocks.confirmedMillis().orElse(0);
         getContext()
                 .getSystem()
                 .eventStream()

@@ -3,6 +3,8 @@ package io.millrace.broker;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
@@ -365,6 +367,20 @@ class SingleBrokerTest extends WithOneBroker {
 
         assertThat(listed)
                 .contains("millrace.v1.MessageService", "millrace.v1.ClusterService", "millrace.v1.AdminService");
+    }
+
+    @Test
+    void whatATopicTakesOnDiskIsThatOfAllItsPartitions() throws Exception {
+        String topic = newTopic(2);
+        messages.produce(records(topic, 0, value("x".repeat(100_000))));
+        messages.produce(records(topic, 1, value("x".repeat(200_000))));
+
+        JsonNode disk = new ObjectMapper()
+                .readTree(broker.http("/api/v1/topics/" + topic + "/disk").body());
+
+        assertThat(disk.path("bytes").asLong()).isBetween(300_000L, 302_000L);
+        assertThat(disk.at("/bytesByBroker/1")).isEqualTo(disk.path("bytes"));
+        assertThat(disk.path("silentReplicas").asInt(-1)).isZero();
     }
 
     @Test

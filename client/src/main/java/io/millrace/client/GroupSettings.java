@@ -11,7 +11,8 @@ import java.time.Duration;
  * @param maxPollInterval a member whose application does not ask for records for so long leaves, so that others get its partitions; it joins
  *     again when it asks. Also how long it may take to let go of partitions; 1 s to 24 h
  * @param instanceId for static membership: the same each time that this instance of an application is started; empty: none. When
- *     it is closed, its partitions are kept for it for the session timeout
+ *     it is closed, its partitions are kept for it for the session timeout. After a crash its place is taken until that is over: each poll
+ *     fails with INSTANCE_ID_IN_USE meanwhile, and tries again
  * @param rack where it runs, for the assignor rack-aware; empty: as the client, {@link MillraceClient.Builder#rack}
  * @param assignor how partitions are distributed: sticky, range, round-robin, rack-aware, or one of the brokers' own; empty: as the other
  *     members say, or sticky

@@ -72,7 +72,8 @@ public final class Producer implements AutoCloseable {
 
     /**
      * Takes a record to be written. Waits, for as long as the settings allow, while the buffer is full, and the first time for
-     * a topic's metadata; otherwise returns at once.
+     * a topic's metadata; otherwise returns at once. It does not wait for a topic to be created: such a record fails with UNKNOWN_TOPIC,
+     * and those that are sent when it exists are written.
      *
      * @return the record's place, once it is acknowledged; or a {@link MillraceException}: BUFFER_FULL, CLOSED,
      *     INVALID_TOPIC_NAME and INTERRUPTED, when the record was not taken, or what the last attempt to write it ended with

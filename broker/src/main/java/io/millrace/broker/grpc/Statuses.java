@@ -238,7 +238,7 @@ final class Statuses {
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.GROUP_NOT_EMPTY,
                             "group '" + f.group() + "' has members (" + f.members()
-                                    + "), and this is possible without only")
+                                    + "), and this can be done only while it has none")
                     .with("group", f.group())
                     .with("members", f.members());
         } else if (failure instanceof Failure.PartitionNotOwned f) {

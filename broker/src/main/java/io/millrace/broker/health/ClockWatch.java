@@ -11,11 +11,12 @@ import akka.actor.typed.receptionist.ServiceKey;
 import io.millrace.partition.replica.ControlMessage;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/** Asks the same actor of each other broker what time it is there, again and again. What a round has brought is told when the next one begins. */
+/** Asks the same actor of each other broker what time it is there, again and again. Who has not answered in a round is forgotten. */
 public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
     static final ServiceKey<Command> KEY = ServiceKey.create(Command.class, "millrace-clock");
     static final Duration EVERY = Duration.ofSeconds(10);
@@ -37,6 +38,7 @@ public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
     private final int brokerId;
     private final Clocks clocks;
     private final Map<Integer, Clocks.Reading> answers = new HashMap<>();
+    private final Set<Integer> answeredInRound = new HashSet<>();
     private Set<ActorRef<Command>> peers = Set.of();
 
     /** @param clocks told what is found */
@@ -75,23 +77,30 @@ public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
     private Behavior<Command> onTime(Time message) {
         long askedMillis = TimeUnit.NANOSECONDS.toMillis(message.askedNanos());
         answers.put(message.brokerId(), Clocks.Reading.of(message.millis(), askedMillis, clocks.monotonicMillis()));
+        answeredInRound.add(message.brokerId());
+        clocks.are(answers);
         return this;
     }
 
     private Behavior<Command> onListing(Listing message) {
+        message.watches().stream().filter(watch -> !peers.contains(watch)).forEach(this::ask);
         peers = message.watches();
         return this;
     }
 
     private Behavior<Command> onTick() {
+        answers.keySet().retainAll(answeredInRound);
+        answeredInRound.clear();
         clocks.are(answers);
-        answers.clear();
-        long now = TimeUnit.MILLISECONDS.toNanos(clocks.monotonicMillis());
-        for (ActorRef<Command> peer : peers) {
-            if (!peer.equals(getContext().getSelf())) {
-                peer.tell(new WhatTime(now, getContext().getSelf()));
-            }
-        }
+        peers.forEach(this::ask);
         return this;
+    }
+
+    private void ask(ActorRef<Command> peer) {
+        if (!peer.equals(getContext().getSelf())) {
+            peer.tell(new WhatTime(
+                    TimeUnit.MILLISECONDS.toNanos(clocks.monotonicMillis()),
+                    getContext().getSelf()));
+        }
     }
 }

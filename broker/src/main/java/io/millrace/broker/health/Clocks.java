@@ -3,6 +3,7 @@ package io.millrace.broker.health;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
@@ -27,13 +28,12 @@ public final class Clocks {
         }
     }
 
-    private static final Reading ANY = new Reading(Long.MIN_VALUE, Long.MAX_VALUE);
+    /** @param median where that of all clocks may be, wherever this one is */
+    private record Heard(Map<Integer, Reading> others, Reading median) {}
 
     private final LongSupplier wallMillis;
     private final LongSupplier monotonicMillis;
-    private volatile Map<Integer, Reading> others = Map.of();
-    /** Where the median of all clocks may be, wherever this one is. */
-    private volatile Reading median = ANY;
+    private volatile Heard heard = new Heard(Map.of(), new Reading(Long.MIN_VALUE, Long.MAX_VALUE));
 
     /** Of this broker's two clocks: the one that tells milliseconds since 1970, and the one that nobody sets. */
     public Clocks(LongSupplier wallMillis, LongSupplier monotonicMillis) {
@@ -46,12 +46,22 @@ public final class Clocks {
      * one clock that jumps deletes no records. Of two that differ the earlier counts; a broker that hears of no other goes by its own.
      */
     public long agreedMillis() {
+        return agreedMillis(heard);
+    }
+
+    private long agreedMillis(Heard with) {
         long monotonic = monotonicMillis();
-        return monotonic + median.closestTo(wallMillis() - monotonic);
+        return monotonic + with.median().closestTo(wallMillis() - monotonic);
+    }
+
+    /** That, if it rests on more than this broker's clock: for what cannot be undone. Empty while no other answers, as just after a start. */
+    public OptionalLong confirmedMillis() {
+        Heard now = heard;
+        return now.others().isEmpty() ? OptionalLong.empty() : OptionalLong.of(agreedMillis(now));
     }
 
     /**
-     * That, or this broker's own time if it is later: for what does harm when it is too early, as refusing records and stamping them does. What is known
+     * The agreed time, or this broker's own if it is later: for what does harm when it is too early, as refusing records and stamping them does. What is known
      * of the others falls behind while a machine is suspended, and the only other that answers may be the one that is wrong.
      */
     public long latestMillis() {
@@ -62,8 +72,9 @@ public final class Clocks {
     public SortedMap<Integer, Duration> differences() {
         long ours = wallMillis() - monotonicMillis();
         SortedMap<Integer, Duration> differences = new TreeMap<>();
-        others.forEach((broker, theirs) ->
-                differences.put(broker, Duration.ofMillis(Math.abs(theirs.closestTo(ours) - ours))));
+        heard.others()
+                .forEach((broker, theirs) ->
+                        differences.put(broker, Duration.ofMillis(Math.abs(theirs.closestTo(ours) - ours))));
         return differences;
     }
 
@@ -77,11 +88,11 @@ public final class Clocks {
 
     /** By broker; of all others that have answered lately. */
     void are(Map<Integer, Reading> all) {
-        others = Map.copyOf(all);
         int middle = all.size() / 2; // this clock's place among the others, if it is the median
-        median = new Reading(
+        Reading median = new Reading(
                 middle == 0 ? Long.MIN_VALUE : sorted(all.values(), Reading::aheadMillisMin)[middle - 1],
                 all.isEmpty() ? Long.MAX_VALUE : sorted(all.values(), Reading::aheadMillisMax)[middle]);
+        heard = new Heard(Map.copyOf(all), median);
     }
 
     private static long[] sorted(Collection<Reading> readings, ToLongFunction<Reading> bound) {

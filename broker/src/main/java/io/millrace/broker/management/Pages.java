@@ -32,6 +32,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 
 /** What can be looked at of the cluster, and the content of each page. */
 final class Pages {
@@ -57,6 +58,7 @@ final class Pages {
                 Endpoint.get(
                         "/api/v1/topics/{topic}",
                         asked -> CompletableFuture.completedFuture(Json.ok(pages.topic(asked.parameter(0))))),
+                Endpoint.later("/api/v1/topics/{topic}/disk", asked -> pages.diskOf(asked.parameter(0))),
                 Endpoint.later(
                         "/api/v1/topics/{topic}/partitions/{partition}",
                         asked -> pages.partition(asked.parameter(0), number(asked.parameter(1)))));
@@ -90,6 +92,14 @@ final class Pages {
             int replicationFactor,
             SortedMap<String, String> settings,
             List<Partition> partitions) {}
+
+    /**
+     * What a topic takes on disks.
+     *
+     * @param bytes of the logs of all its replicas that have answered
+     * @param silentReplicas those that have not
+     */
+    record TopicDisk(String topic, long bytes, SortedMap<Integer, Long> bytesByBroker, int silentReplicas) {}
 
     /**
      * @param target the brokers that shall hold it; empty if those that do
@@ -308,12 +318,33 @@ final class Pages {
     }
 
     private CompletionStage<PartitionPage> ask(TopicMetadata topic, int number) {
-        List<Integer> brokers = new ArrayList<>(topic.replicas(number));
-        topic.wanted(number).stream()
-                .filter(broker -> !brokers.contains(broker))
-                .forEach(brokers::add);
-        return ask(brokers, broker -> new ReplicaId(topic.name(), topic.id(), number, broker))
+        return ask(holders(topic, number), broker -> new ReplicaId(topic.name(), topic.id(), number, broker))
                 .thenApply(replicas -> page(topic, number, replicas));
+    }
+
+    /** Those that hold a partition, and those that shall. */
+    private static List<Integer> holders(TopicMetadata topic, int number) {
+        return Stream.concat(topic.replicas(number).stream(), topic.wanted(number).stream())
+                .distinct()
+                .toList();
+    }
+
+    CompletionStage<TopicDisk> diskOf(String name) {
+        TopicMetadata topic = find(name);
+        List<ReplicaId> replicas = new ArrayList<>();
+        for (int number = 0; number < topic.partitionCount(); number++) {
+            for (int broker : holders(topic, number)) {
+                replicas.add(new ReplicaId(name, topic.id(), number, broker));
+            }
+        }
+        return parts.inspection().ask(replicas, TIMEOUT).thenApply(statuses -> {
+            List<PartitionStatus> answers =
+                    statuses.values().stream().flatMap(Optional::stream).toList();
+            SortedMap<Integer, Long> byBroker = new TreeMap<>();
+            answers.forEach(status -> byBroker.merge(status.brokerId(), status.sizeBytes(), Long::sum));
+            long bytes = answers.stream().mapToLong(PartitionStatus::sizeBytes).sum();
+            return new TopicDisk(name, bytes, byBroker, replicas.size() - answers.size());
+        });
     }
 
     private CompletionStage<SortedMap<Integer, Optional<PartitionStatus>>> ask(

@@ -126,6 +126,18 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Topic"}}}
         "404": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Error"}
+  /api/v1/topics/{topic}/disk:
+    get:
+      tags: [cluster]
+      operationId: topicDisk
+      summary: What a topic takes on the brokers' disks, asked of its replicas now
+      parameters: [{$ref: "#/components/parameters/topic"}]
+      responses:
+        "200":
+          description: Bytes of its logs, without indexes and what is preallocated
+          content: {application/json: {schema: {$ref: "#/components/schemas/TopicDisk"}}}
+        "404": {$ref: "#/components/responses/Error"}
+        "503": {$ref: "#/components/responses/Error"}
   /api/v1/topics/{topic}/partitions/{partition}:
     get:
       tags: [cluster]
@@ -908,6 +920,15 @@ components:
               target: {type: [array, "null"], items: {$ref: "#/components/schemas/Broker"}, description: "The brokers that shall hold it; null: those that do"}
               leader: {$ref: "#/components/schemas/MaybeBroker"}
               term: {$ref: "#/components/schemas/Count"}
+    TopicDisk:
+      type: object
+      required: [topic, bytes, bytesByBroker, silentReplicas]
+      additionalProperties: false
+      properties:
+        topic: {type: string}
+        bytes: {$ref: "#/components/schemas/Count"}
+        bytesByBroker: {type: object, additionalProperties: {$ref: "#/components/schemas/Count"}}
+        silentReplicas: {type: integer, minimum: 0, description: Those that have not answered within two seconds are not counted}
     CreatedTopic:
       type: object
       required: [name, id, replicationFactor, partitions, settings]

@@ -84,4 +84,13 @@ class ClocksTest {
         wall = NOW - YEAR;
         assertThat(clocks.latestMillis()).isEqualTo(NOW - 1);
     }
+
+    /** Found by a user: a broker that was started with its clock a year ahead, and led at once, deleted everything. */
+    @Test
+    void nothingIsConfirmedUntilAnotherHasAnswered() {
+        wall = NOW + YEAR;
+        assertThat(clocks.confirmedMillis()).isEmpty();
+        othersSay(0, NOW);
+        assertThat(clocks.confirmedMillis()).hasValue(NOW + 1);
+    }
 }

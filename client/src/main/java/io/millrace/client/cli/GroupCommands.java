@@ -251,7 +251,8 @@ final class GroupCommands implements Runnable {
         void run(MillraceClient client) {
             List<OffsetReset> resets = client.admin().resetOffsets(group, topics, target, dryRun);
             if (resets.isEmpty()) {
-                throw new CliException("no group " + group + " has read anything: name the topics with --topic");
+                throw new CliException("no offsets of a group '" + group
+                        + "' are known: check its name, or name the topics with --topic");
             }
             Table table = new Table("TOPIC", "PARTITION", "BEFORE", "AFTER");
             for (OffsetReset reset : resets) {

@@ -14,6 +14,7 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.log.LogClosedException;
 import io.millrace.partition.log.OffsetReader;
 import io.millrace.partition.log.Retention;
+import io.millrace.partition.log.SegmentSummary;
 import io.millrace.partition.raft.Entry;
 import io.millrace.partition.raft.EntryType;
 import io.millrace.partition.raft.Membership;
@@ -568,6 +569,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             spec.retention()
                     .due(log().segments(), offsets().commitIndex(), round.nowMillis())
                     .ifPresent(index -> {
+                        tellWhatGoes(index);
                         if (serving) {
                             proposeTrim(index, round.nowMillis());
                         } else {
@@ -576,6 +578,18 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                     });
         }
         return this;
+    }
+
+    /** @param index of a segment's last entry */
+    private void tellWhatGoes(long index) {
+        log().segments().stream()
+                .filter(segment -> segment.lastIndex() <= index)
+                .mapToLong(SegmentSummary::nextOffset)
+                .filter(offset -> offset > log().startOffset())
+                .max()
+                .ifPresent(offset -> getContext()
+                        .getLog()
+                        .info("{} lets go of the records before offset {}, by its retention", spec.id(), offset));
     }
 
     private Behavior<ReplicaMessage> onTrimBefore(PartitionCommand.TrimBefore message) {

@@ -11,7 +11,7 @@ import java.nio.ByteBuffer;
  * <pre>
  *   version   int8    1
  *   index     int64   of the last entry that may go
- *   decided   int64   milliseconds since 1970, by the leader's clock
+ *   decided   int64   milliseconds since 1970, as the leader knew it; 0 if no other clock confirmed its own
  * </pre>
  */
 record TrimDecision(long index, long decidedMillis) {
