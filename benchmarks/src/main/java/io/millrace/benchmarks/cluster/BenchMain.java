@@ -179,10 +179,10 @@ final class BenchMain implements Callable<Integer> {
         if (cells.isEmpty()) {
             cells = work.cells();
         }
-        Machine machine = Machine.here();
         Files.createDirectories(out);
         directory = Files.createTempDirectory("millrace-bench-");
         Runtime.getRuntime().addShutdownHook(new Thread(this::end)); // also on Ctrl-C
+        Machine machine = Machine.here(directory);
         List<PeerSystem> measured = start();
         if (measured.isEmpty()) {
             say("nothing is left to measure");
@@ -434,14 +434,16 @@ final class BenchMain implements Callable<Integer> {
         StringBuilder text = new StringBuilder();
         text.append(String.format(
                 Locale.ROOT,
-                "%s: %d processors, %s, %s, Java %s; load average before %s, after %s%n",
+                "%s: %d processors, %s, %s, Java %s; load average before %s, after %s; the disk forced %d MB/s before, %d after%n",
                 machine.date(),
                 machine.processors(),
                 machine.memory(),
                 machine.kernel(),
                 machine.java(),
                 machine.loadAverage(),
-                Machine.loadAverageNow()));
+                Machine.loadAverageNow(),
+                machine.diskMegabytesPerSecond(),
+                DiskProbe.megabytesPerSecond(Objects.requireNonNull(directory))));
         text.append(String.format(
                 Locale.ROOT,
                 "RF 3, %d runs of %d s after %d s each; medians and (ranges); ratios are those of single runs%n",

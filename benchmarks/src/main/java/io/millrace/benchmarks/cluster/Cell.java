@@ -127,8 +127,8 @@ enum Cell {
     /** Whether whoever has done this does the other as fast as it can. */
     boolean warmsUp(Cell other) {
         boolean isAlike = kind.work == other.kind.work && recordBytes == other.recordBytes;
-        return isAlike
-                && (kind != Kind.DELIVERY || other.kind == kind); // who only reads gains nothing from single records
+        boolean hasSingleRecords = other.kind.isPaced() || other.kind == Kind.BATCH;
+        return isAlike && (!kind.isPaced() || hasSingleRecords);
     }
 
     @Override

@@ -10,16 +10,26 @@ import java.time.temporal.ChronoUnit;
  * Where it was measured.
  *
  * @param loadAverage over one, five and fifteen minutes, before the servers were started: what else runs here
+ * @param diskMegabytesPerSecond before they were started, see {@link DiskProbe}
  */
-record Machine(String date, int processors, String memory, String kernel, String java, String loadAverage) {
-    static Machine here() {
+record Machine(
+        String date,
+        int processors,
+        String memory,
+        String kernel,
+        String java,
+        String loadAverage,
+        long diskMegabytesPerSecond) {
+    /** @param directory where the servers will keep their data */
+    static Machine here(Path directory) throws IOException {
         return new Machine(
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
                 Runtime.getRuntime().availableProcessors(),
                 firstLine("/proc/meminfo").replaceAll("\\s+", " "),
                 firstLine("/proc/sys/kernel/ostype") + " " + firstLine("/proc/sys/kernel/osrelease"),
                 System.getProperty("java.runtime.version"),
-                loadAverageNow());
+                loadAverageNow(),
+                DiskProbe.megabytesPerSecond(directory));
     }
 
     /** That of now; empty where the system does not tell. */
