@@ -469,10 +469,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     /** Each replica that leads decides for itself. */
     private Behavior<Command> onCleanUp() {
-        // Unconfirmed, it is 1970: nothing goes for its age, while what is too much still does (decision 033).
-        long nowMillis = view.current().brokers().size() == 1
-                ? clocks.agreedMillis()
-                : clocks.confirmedMillis().orElse(0);
+        long nowMillis = clocks.retentionMillis(view.current().brokers().size());
         getContext()
                 .getSystem()
                 .eventStream()

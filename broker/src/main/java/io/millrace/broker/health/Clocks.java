@@ -3,7 +3,6 @@ package io.millrace.broker.health;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
@@ -54,10 +53,15 @@ public final class Clocks {
         return monotonic + with.median().closestTo(wallMillis() - monotonic);
     }
 
-    /** That, if it rests on more than this broker's clock: for what cannot be undone. Empty while no other answers, as just after a start. */
-    public OptionalLong confirmedMillis() {
+    /**
+     * The time by which records are deleted: the agreed one, if it rests on more than this broker's clock or there is no other. While none of the
+     * others answers, as just after a start, it is 0: nothing goes for its age then, while what is too much still does (decision 033).
+     *
+     * @param brokers how many the cluster has
+     */
+    public long retentionMillis(int brokers) {
         Heard now = heard;
-        return now.others().isEmpty() ? OptionalLong.empty() : OptionalLong.of(agreedMillis(now));
+        return brokers == 1 || !now.others().isEmpty() ? agreedMillis(now) : 0;
     }
 
     /**

@@ -87,10 +87,15 @@ class ClocksTest {
 
     /** Found by a user: a broker that was started with its clock a year ahead, and led at once, deleted everything. */
     @Test
-    void nothingIsConfirmedUntilAnotherHasAnswered() {
+    void noRecordIsOldUntilAnotherHasAnswered() {
         wall = NOW + YEAR;
-        assertThat(clocks.confirmedMillis()).isEmpty();
+        assertThat(clocks.retentionMillis(3)).isZero();
         othersSay(0, NOW);
-        assertThat(clocks.confirmedMillis()).hasValue(NOW + 1);
+        assertThat(clocks.retentionMillis(3)).isEqualTo(NOW + 1);
+    }
+
+    @Test
+    void theOnlyBrokerOfAClusterDeletesByItsOwnClock() {
+        assertThat(clocks.retentionMillis(1)).isEqualTo(NOW);
     }
 }
