@@ -13,6 +13,11 @@
   <name>Millrace controller</name>
   <description>Cluster metadata, the controller, placement of replicas and balance of leaders.</description>
 
+  <properties>
+    <!-- A simulation keeps one processor busy. -->
+    <test.processes>2</test.processes>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.millrace</groupId>

@@ -149,7 +149,8 @@ class AnyBrokerTest {
                 "broker " + away + " has a replica",
                 () -> directories(away, "again").size() == 1);
         cluster.kill(away);
-        assertThat(cluster.run("topic", "delete", "again", "--timeout", "150s").exitCode())
+        assertThat(cluster.administer("topic", "delete", "again", "--timeout", "150s")
+                        .exitCode())
                 .isZero();
         create("again", "1", "2"); // on the two that are there
         int newLeader = cluster.awaitLeader("again", 0);
@@ -172,7 +173,7 @@ class AnyBrokerTest {
     }
 
     private static void create(String topic, String partitions, String replicationFactor) throws Exception {
-        ProcessCluster.Result created = cluster.run(
+        ProcessCluster.Result created = cluster.administer(
                 "topic",
                 "create",
                 topic,

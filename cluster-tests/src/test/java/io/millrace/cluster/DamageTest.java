@@ -21,7 +21,7 @@ class DamageTest {
         try (ProcessCluster cluster = new ProcessCluster(
                 directory, 3, id -> "millrace { scrub-rest = 1 s, scrub-rate = 64 MiB, segment-size = 64 KiB }\n")) {
             cluster.startAll();
-            cluster.run("topic", "create", "kept", "--partitions", "1", "--replication-factor", "3");
+            cluster.administer("topic", "create", "kept", "--partitions", "1", "--replication-factor", "3");
             Path lines = directory.resolve("lines");
             Files.write(
                     lines,

@@ -35,7 +35,8 @@ class FileRoundTripTest {
             cluster.startAll();
             List<Process> producers = new ArrayList<>();
             for (String topic : TOPICS) {
-                assertThat(cluster.run("topic", "create", topic, "-p", "1", "-r", "3", "-s", "flush.policy=" + topic))
+                assertThat(cluster.administer(
+                                "topic", "create", topic, "-p", "1", "-r", "3", "-s", "flush.policy=" + topic))
                         .matches(result -> result.exitCode() == 0, "topic created");
                 producers.add(cluster.millrace("produce", topic)
                         .redirectOutput(ProcessBuilder.Redirect.DISCARD)
@@ -43,7 +44,7 @@ class FileRoundTripTest {
                         .start());
             }
             int both = cluster.awaitLeader("commit", 0);
-            assertThat(cluster.run("topic", "transfer-leader", "os", "-p", "0", "--to", String.valueOf(both)))
+            assertThat(cluster.administer("topic", "transfer-leader", "os", "-p", "0", "--to", String.valueOf(both)))
                     .matches(result -> result.exitCode() == 0, "one broker leads both");
             try (OutputStream first = new BufferedOutputStream(producers.get(0).getOutputStream());
                     OutputStream second =

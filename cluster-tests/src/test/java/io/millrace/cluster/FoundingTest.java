@@ -8,13 +8,12 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Who founds the cluster, and that there is only ever one, with real processes. */
-@Execution(ExecutionMode.CONCURRENT) // each waits for timeouts, and they are the last to run
+@Order(1) // it mostly waits for timeouts: not at the end, when nothing else is left to use the processors
 class FoundingTest {
     @Test
     void anyMajorityFoundsTheClusterAndWhoIsLeftAloneComesBackByItself(@TempDir Path directory) throws Exception {
@@ -24,7 +23,7 @@ class FoundingTest {
             cluster.start(3);
             cluster.awaitReady(2);
             cluster.awaitReady(3);
-            assertThat(cluster.run("topic", "create", "kept", "--replication-factor", "2")
+            assertThat(cluster.administer("topic", "create", "kept", "--replication-factor", "2")
                             .exitCode())
                     .isZero();
             Path line = Files.writeString(directory.resolve("line"), "acknowledged\n");
@@ -74,7 +73,7 @@ class FoundingTest {
                 int asked = id;
                 ProcessCluster.await("broker " + id + " sees everybody", () -> seesEverybody(cluster, asked));
             }
-            ProcessCluster.Result created = cluster.run("topic", "create", "afterwards");
+            ProcessCluster.Result created = cluster.administer("topic", "create", "afterwards");
             assertThat(created.exitCode()).as(created.err()).isZero();
         }
     }

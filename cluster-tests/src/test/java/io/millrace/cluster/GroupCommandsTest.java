@@ -32,11 +32,11 @@ class GroupCommandsTest {
             Process member = cluster.spawn(output, "consume", "work", "--group", "workers", "--format", "%p %o\\n");
             ProcessCluster.await("all is handled", () -> lines(output).size() == RECORDS);
 
-            JsonNode groups = json(cluster.run("group", "list", "--json"));
+            JsonNode groups = json(cluster.administer("group", "list", "--json"));
             assertThat(groups).hasSize(1);
             assertThat(groups.get(0).path("group").asText()).isEqualTo("workers");
             assertThat(groups.get(0).path("members").asInt()).isEqualTo(1);
-            ProcessCluster.Result refused = cluster.run("group", "reset-offsets", "workers", "--to", "earliest");
+            ProcessCluster.Result refused = cluster.administer("group", "reset-offsets", "workers", "--to", "earliest");
             assertThat(refused.exitCode()).isNotZero();
             assertThat(refused.err()).contains("member");
 
@@ -44,16 +44,16 @@ class GroupCommandsTest {
             ProcessCluster.awaitExit(member);
             assertThat(described(cluster, "committed_offset")).containsExactly(5L, 5L);
             assertThat(described(cluster, "lag")).containsExactly(0L, 0L);
-            assertThat(cluster.run("group", "describe", "workers").out()).contains("work", "0 members");
+            assertThat(cluster.administer("group", "describe", "workers").out()).contains("work", "0 members");
 
-            String shown = cluster.run("group", "reset-offsets", "workers", "--to", "2", "--dry-run")
+            String shown = cluster.administer("group", "reset-offsets", "workers", "--to", "2", "--dry-run")
                     .out();
             assertThat(shown).contains("BEFORE", "AFTER");
             assertThat(described(cluster, "lag")).containsExactly(0L, 0L);
-            cluster.run("group", "reset-offsets", "workers", "--to", "2");
+            cluster.administer("group", "reset-offsets", "workers", "--to", "2");
             assertThat(described(cluster, "lag")).containsExactly(3L, 3L);
 
-            ProcessCluster.Result mistyped = cluster.run("group", "reset-offsets", "wrokers", "--to", "2");
+            ProcessCluster.Result mistyped = cluster.administer("group", "reset-offsets", "wrokers", "--to", "2");
             assertThat(mistyped.exitCode()).isNotZero();
             assertThat(mistyped.err()).contains("--topic");
 
@@ -66,10 +66,13 @@ class GroupCommandsTest {
             ProcessCluster.awaitExit(producer);
             assertThat(Files.readString(told)).startsWith("2 records acknowledged");
 
-            assertThat(cluster.run("group", "delete", "workers").exitCode()).isZero();
-            assertThat(json(cluster.run("group", "list", "--json"))).isEmpty();
-            assertThat(cluster.run("group", "delete", "workers").exitCode()).isNotZero();
-            assertThat(cluster.run("group", "delete", "workers", "--if-exists").exitCode())
+            assertThat(cluster.administer("group", "delete", "workers").exitCode())
+                    .isZero();
+            assertThat(json(cluster.administer("group", "list", "--json"))).isEmpty();
+            assertThat(cluster.administer("group", "delete", "workers").exitCode())
+                    .isNotZero();
+            assertThat(cluster.administer("group", "delete", "workers", "--if-exists")
+                            .exitCode())
                     .isZero();
         }
     }
@@ -94,8 +97,8 @@ class GroupCommandsTest {
     }
 
     private static List<Long> described(ProcessCluster cluster, String field) throws IOException, InterruptedException {
-        JsonNode partitions =
-                json(cluster.run("group", "describe", "workers", "--json")).path("partitions");
+        JsonNode partitions = json(cluster.administer("group", "describe", "workers", "--json"))
+                .path("partitions");
         return java.util.stream.StreamSupport.stream(partitions.spliterator(), false)
                 .map(partition -> partition.path(field).asLong(-1))
                 .toList();

@@ -22,7 +22,7 @@ class LostDirectoryTest {
     void comesBackWithAnEmptyOneAndGetsEverythingAgain(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
             cluster.startAll();
-            cluster.run("topic", "create", "kept", "--partitions", "2", "--replication-factor", "3");
+            cluster.administer("topic", "create", "kept", "--partitions", "2", "--replication-factor", "3");
             Path lines = directory.resolve("lines");
             Files.write(
                     lines,
@@ -48,7 +48,7 @@ class LostDirectoryTest {
             assertThat(read.out().lines().sorted().toList())
                     .as(read.err())
                     .isEqualTo(Files.readAllLines(lines).stream().sorted().toList());
-            assertThat(cluster.run("topic", "create", "later", "--replication-factor", "2")
+            assertThat(cluster.administer("topic", "create", "later", "--replication-factor", "2")
                             .exitCode())
                     .isZero();
         }

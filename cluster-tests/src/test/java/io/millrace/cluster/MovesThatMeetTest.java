@@ -30,11 +30,12 @@ class MovesThatMeetTest {
 
             succeeds(cluster, "topic", "create", "big", "--assign", "0=3");
             String lines = cluster.write(LINE.repeat(LINES)).toString();
-            succeeds(cluster, "produce", "big", "--file", lines);
+            assertThat(cluster.run("produce", "big", "--file", lines).exitCode())
+                    .isZero();
 
             succeeds(cluster, "topic", "reassign", "big:0", "--to", "4", "--no-wait");
             cluster.kill(4); // so that it stays under way
-            ProcessCluster.Result second = cluster.run("topic", "reassign", "big:0", "--to", "2", "--no-wait");
+            ProcessCluster.Result second = cluster.administer("topic", "reassign", "big:0", "--to", "2", "--no-wait");
             assertThat(second.exitCode()).isEqualTo(1);
             assertThat(second.err()).contains("big-0 is already moving to 4: cancel that first");
             JsonNode underWay = cluster.page(cluster.awaitController(), "/api/v1/controller")
@@ -67,7 +68,7 @@ class MovesThatMeetTest {
     }
 
     private static String succeeds(ProcessCluster cluster, String... arguments) throws Exception {
-        ProcessCluster.Result result = cluster.run(arguments);
+        ProcessCluster.Result result = cluster.administer(arguments);
         assertThat(result.exitCode()).as(result.err()).isZero();
         return result.out();
     }

@@ -3,6 +3,7 @@ package io.millrace.cluster;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.cli.Commands;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -270,6 +271,11 @@ public final class ProcessCluster implements AutoCloseable {
                     "millrace " + List.of(arguments) + " does not end; stderr: " + Files.readString(err));
         }
         return new Result(process.exitValue(), Files.readString(out), Files.readString(err));
+    }
+
+    /** The same in this JVM, where only what a command does and says matters: a process takes two seconds to start. */
+    public Result administer(String... arguments) {
+        return Commands.run(String.join(",", addresses()), arguments);
     }
 
     /** A file with this text, for a command to read. */
