@@ -57,7 +57,7 @@ class ClientGoneTest extends WithOneBroker {
             assertThat(messages.produce(batches(topic, numbered(9, sequence))).getBaseOffset())
                     .isEqualTo(sequence);
         } catch (StatusRuntimeException e) {
-            assertThat(told(e).reason()).isEqualTo(ErrorReason.DUPLICATE_TOO_OLD); // it remembers five
+            assertThat(told(e).reason()).isEqualTo(ErrorReason.DUPLICATE_TOO_OLD); // it remembers only the latest
         }
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
@@ -114,7 +115,7 @@ class IdempotentBatchesTest extends WithOneBroker {
     void aRepetitionFromLongAgoIsRefusedSinceItsOffsetIsForgotten() {
         String topic = newTopic(1);
         long producer = newProducer();
-        for (int i = 0; i < 6; i++) {
+        for (int i = 0; i <= REMEMBERED_BATCHES; i++) {
             messages.produce(batches(topic, numbered(producer, 0, i, 1)));
         }
 

@@ -1,5 +1,7 @@
 package io.millrace.client;
 
+import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
+
 import java.time.Duration;
 import java.util.function.Consumer;
 
@@ -18,8 +20,8 @@ import java.util.function.Consumer;
  * @param compression of each batch; its size limits are those before compression
  * @param idempotent whether a batch that is sent again, because an answer was lost, is written once all the same. Costs one
  *     question to the cluster before the first batch
- * @param maxInFlight how many full batches of one partition may be under way at once. Idempotent, 1 to 5, since a partition
- *     remembers the last five of a producer, and their order is kept whatever is repeated. Otherwise with more than 1 a repeated
+ * @param maxInFlight how many full batches of one partition may be under way at once. Idempotent, 1 to 16, since a partition
+ *     remembers the last 16 of a producer, and their order is kept whatever is repeated. Otherwise with more than 1 a repeated
  *     batch may come after later ones
  * @param stopAtFailure whether the producer closes when a record has failed, and of its partition nothing leaves that was sent after it: so,
  *     if it is idempotent, no record is missing before others. What is left fails with CLOSED
@@ -36,10 +38,11 @@ public record ProducerSettings(
         int maxInFlight,
         boolean stopAtFailure,
         ProducerHooks hooks) {
-    private static final int REMEMBERED_BATCHES = 5;
+    /** 4 MiB of full batches keep a disk busy, and eight such producers fit into the queue of a partition. */
+    private static final int IN_FLIGHT = 8;
 
     /**
-     * 512 KiB batches, no linger, 32 MiB of buffer, 60 s to block and 60 s to deliver, no compression, idempotent, five batches
+     * 512 KiB batches, no linger, 32 MiB of buffer, 60 s to block and 60 s to deliver, no compression, idempotent, eight batches
      * in flight.
      */
     public static final ProducerSettings DEFAULT = new ProducerSettings(
@@ -50,7 +53,7 @@ public record ProducerSettings(
             Duration.ofSeconds(60),
             BatchCompression.NONE,
             true,
-            REMEMBERED_BATCHES,
+            IN_FLIGHT,
             false,
             ProducerHooks.NONE);
 
@@ -119,7 +122,7 @@ public record ProducerSettings(
     public ProducerSettings withIdempotence(boolean newIdempotent) {
         return with(copy -> {
             copy.idempotent = newIdempotent;
-            copy.maxInFlight = newIdempotent ? REMEMBERED_BATCHES : 1;
+            copy.maxInFlight = newIdempotent ? IN_FLIGHT : 1;
         });
     }
 

@@ -2,7 +2,7 @@
  * Java client: producer, consumer and admin. An application inherits grpc-java and protobuf, and no Akka.
  *
  * <pre>
- *  Producer ── TopicQueues ── PartitionQueue ── SendWindow (five batches) ──┐
+ *  Producer ── TopicQueues ── PartitionQueue ── SendWindow (eight batches) ─┐
  *  Consumer ── PartitionFeed ── PartitionReader ────────────────────────────┼── Calls ── Connections ── brokers
  *     ├ RecordWorkers ── HandledOffsets                                     │     │      └ RequestStream ── LinkWire, or GrpcWire
  *     └ GroupReading ── GroupMember ────────────────────────────────────────┤     │

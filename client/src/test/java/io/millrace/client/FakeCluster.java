@@ -1,5 +1,7 @@
 package io.millrace.client;
 
+import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
+
 import com.google.protobuf.Any;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
@@ -64,8 +66,6 @@ public final class FakeCluster implements AutoCloseable {
     public interface Append {
         ProduceResponse run();
     }
-
-    private static final int REMEMBERED_BATCHES = 5;
 
     /** A batch of a producer. */
     private record Written(short epoch, int baseSequence, int recordCount, long baseOffset) {

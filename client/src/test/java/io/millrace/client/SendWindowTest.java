@@ -1,5 +1,6 @@
 package io.millrace.client;
 
+import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.Calls.Reply;
@@ -202,7 +203,7 @@ class SendWindowTest {
         final List<Long> completed = new ArrayList<>();
         private final Random random;
         private final BatchNumbers numbers = new BatchNumbers();
-        private final SendWindow window = new SendWindow(5, false, numbers);
+        private final SendWindow window = new SendWindow(REMEMBERED_BATCHES, false, numbers);
         private final List<Sending> calling = new ArrayList<>();
         private final Set<Sending> maybeApplied = new HashSet<>();
         /** May arrive at any time, or never. */
@@ -292,7 +293,9 @@ class SendWindowTest {
             } else if (epoch < current[0]) {
                 return FailureReason.PRODUCER_FENCED;
             } else if (epoch == current[0] && known.contains(sequence)) {
-                return known.indexOf(sequence) >= known.size() - 5 ? null : FailureReason.DUPLICATE_TOO_OLD;
+                return known.indexOf(sequence) >= known.size() - REMEMBERED_BATCHES
+                        ? null
+                        : FailureReason.DUPLICATE_TOO_OLD;
             } else if (sequence != (epoch == current[0] ? known.size() : 0)) {
                 return FailureReason.OUT_OF_ORDER_SEQUENCE;
             }

@@ -8,13 +8,14 @@ import io.millrace.client.ProducerRecord;
 import io.millrace.client.ProducerSettings;
 import io.millrace.client.load.Load;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.Idempotence;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.IntConsumer;
 
-/** With the defaults of the producer: idempotent, five batches in flight. */
+/** Idempotent and, like Kafka's producer, with as many batches in flight as that allows: as many bytes as with the defaults. */
 final class MillraceLoad implements LoadClient {
     private final Map<String, String> topicSettings;
     private final MillraceClient client;
@@ -42,6 +43,7 @@ final class MillraceLoad implements LoadClient {
     public Sender sender(String topic, int partitions, List<byte[]> values, boolean linger) {
         Producer producer = client.producer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(BATCH_BYTES_MAX)
+                .withMaxInFlight(Idempotence.REMEMBERED_BATCHES)
                 .withBufferBytesMax(BUFFER_BYTES)
                 .withLinger(Duration.ofMillis(linger ? LINGER_MILLIS : 0)));
         List<Bytes> bytes = values.stream().map(Bytes::wrap).toList();

@@ -1,5 +1,7 @@
 package io.millrace.partition.state;
 
+import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
+
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -8,12 +10,9 @@ import org.jspecify.annotations.Nullable;
  * What a partition remembers of one producer: its latest batches in its latest epoch. Immutable, so that what is not
  * committed can be taken back by putting the earlier value in its place.
  *
- * @param batches 1 to {@link #BATCHES_MAX}, in the order of the log
+ * @param batches 1 to {@link io.millrace.protocol.Idempotence#REMEMBERED_BATCHES}, in the order of the log
  */
 record ProducerHistory(short epoch, List<Written> batches) {
-    /** A producer may have so many requests on their way at once and find each again, whichever of them it repeats. */
-    static final int BATCHES_MAX = 5;
-
     /**
      * A batch in the log.
      *
@@ -36,9 +35,9 @@ record ProducerHistory(short epoch, List<Written> batches) {
      * @param before null if nothing was known of the producer
      */
     static ProducerHistory after(@Nullable ProducerHistory before, ProducerBatch batch, long baseOffset, int leftOut) {
-        List<Written> batches = new ArrayList<>(BATCHES_MAX);
+        List<Written> batches = new ArrayList<>(REMEMBERED_BATCHES);
         if (before != null && before.epoch == batch.epoch()) {
-            int kept = Math.min(before.batches.size(), BATCHES_MAX - 1);
+            int kept = Math.min(before.batches.size(), REMEMBERED_BATCHES - 1);
             batches.addAll(before.batches.subList(before.batches.size() - kept, before.batches.size()));
         }
         batches.add(new Written(batch.baseSequence(), batch.recordCount(), baseOffset, leftOut));

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * ({@link LogTime}).
  */
 public final class ProducerTable {
-    /** All replicas must agree on it. A producer takes a few hundred bytes. */
+    /** All replicas must agree on it. A producer takes less than a KiB. */
     public static final int PRODUCERS_MAX = 10_000;
 
     /** @param turn of its latest batch, among all batches */

@@ -1,5 +1,7 @@
 package io.millrace.partition.state;
 
+import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
+
 import io.millrace.partition.state.ProducerHistory.Written;
 import java.util.ArrayList;
 import java.util.List;
@@ -102,7 +104,7 @@ final class ProducerTableFormat {
     private static ProducerHistory history(ByteReader from, boolean whole) {
         short epoch = (short) from.get(2);
         long count = from.get(1);
-        from.require(epoch >= 0 && count >= 1 && count <= ProducerHistory.BATCHES_MAX, "epoch " + epoch + ", " + count);
+        from.require(epoch >= 0 && count >= 1 && count <= REMEMBERED_BATCHES, "epoch " + epoch + ", " + count);
         List<Written> batches = new ArrayList<>();
         long end = 0;
         for (long i = 0; i < count; i++) {

@@ -51,10 +51,21 @@ class ChannelFileTest {
     }
 
     @Test
-    void buffersBeginWhereDirectWritesMayBegin() {
-        ByteBuffer buffer = BufferPool.SHARED.borrow();
-        assertThat(buffer.capacity()).isEqualTo(BufferPool.BUFFER_BYTES);
-        assertThat(buffer.alignmentOffset(0, BLOCK)).isZero();
-        BufferPool.SHARED.giveBack(buffer);
+    void buffersBeginWhereDirectWritesMayBeginAndShareNothing() {
+        BufferPool pool = new BufferPool();
+        ByteBuffer[] buffers = new ByteBuffer[20]; // of several slabs
+        for (int i = 0; i < buffers.length; i++) {
+            buffers[i] = pool.borrow().putInt(i).putInt(BufferPool.BUFFER_BYTES - Integer.BYTES, i);
+        }
+        for (int i = 0; i < buffers.length; i++) {
+            assertThat(buffers[i].capacity()).isEqualTo(BufferPool.BUFFER_BYTES);
+            assertThat(buffers[i].alignmentOffset(0, BLOCK)).isZero();
+            assertThat(buffers[i].getInt(0)).isEqualTo(i);
+            assertThat(buffers[i].getInt(BufferPool.BUFFER_BYTES - Integer.BYTES))
+                    .isEqualTo(i);
+        }
+        pool.giveBack(buffers[3]);
+        assertThat(pool.borrow()).isSameAs(buffers[3]);
+        assertThat(buffers[3].position()).isZero();
     }
 }

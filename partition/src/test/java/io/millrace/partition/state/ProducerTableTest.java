@@ -1,5 +1,6 @@
 package io.millrace.partition.state;
 
+import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
@@ -60,12 +61,12 @@ class ProducerTableTest {
     }
 
     @Example
-    void anyOfTheLastFiveBatchesIsFoundAgainWithItsOffset() {
-        for (int i = 0; i < 7; i++) {
+    void anyOfTheLastSixteenBatchesIsFoundAgainWithItsOffset() {
+        for (int i = 0; i < 18; i++) {
             append(batch(7, 0, i * 10, 10));
         }
         assertThat(verdict(batch(7, 0, 20, 10))).isEqualTo(new Duplicate(20));
-        assertThat(verdict(batch(7, 0, 60, 10))).isEqualTo(new Duplicate(60));
+        assertThat(verdict(batch(7, 0, 170, 10))).isEqualTo(new Duplicate(170));
         assertThat(verdict(batch(7, 0, 10, 10))).isEqualTo(DuplicateTooOld.DUPLICATE_TOO_OLD);
         assertThat(verdict(batch(7, 0, 0, 10))).isEqualTo(DuplicateTooOld.DUPLICATE_TOO_OLD);
     }
@@ -311,7 +312,7 @@ class ProducerTableTest {
             } else if (batch.baseSequence() == expected) {
                 return Accepted.ACCEPTED;
             }
-            for (Logged logged : own.subList(Math.max(0, own.size() - 5), own.size())) {
+            for (Logged logged : own.subList(Math.max(0, own.size() - REMEMBERED_BATCHES), own.size())) {
                 if (logged.batch().equals(batch)) {
                     return new Duplicate(logged.offset());
                 }
