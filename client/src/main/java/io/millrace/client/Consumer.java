@@ -63,6 +63,10 @@ public final class Consumer implements AutoCloseable {
     private final ReentrantLock reading = new ReentrantLock();
 
     private volatile @Nullable RecordWorkers running;
+
+    /** When the last poll ended. */
+    private long polledNanos;
+
     private volatile boolean closed;
     /** Null until somebody reads for the first time. */
     private volatile @Nullable Long readingSinceNanos;
@@ -81,6 +85,7 @@ public final class Consumer implements AutoCloseable {
         this.clientSettings = clientSettings;
         this.calls = calls;
         this.timers = timers;
+        this.polledNanos = timers.nanoTime();
         this.random = random;
         this.whenClosed = whenClosed;
         GroupSettings groupSettings = settings.group();
@@ -348,6 +353,7 @@ public final class Consumer implements AutoCloseable {
         long deadlineNanos = System.nanoTime() + Durations.bounded(timeout).toNanos();
         begin();
         try {
+            Duration away = Duration.ofNanos(timers.nanoTime() - polledNanos);
             // What was given before is handled: the application is done with it.
             feeds.values().forEach(this::reached);
             while (true) {
@@ -356,7 +362,7 @@ public final class Consumer implements AutoCloseable {
                 if (group != null) {
                     group.polled(); // also while this waits for hours
                 }
-                takeUp();
+                takeUp(away);
                 throwNewFailure();
                 List<ConsumerRecord> records = takeSome();
                 if (!records.isEmpty()) {
@@ -371,6 +377,7 @@ public final class Consumer implements AutoCloseable {
                 }
             }
         } finally {
+            polledNanos = timers.nanoTime();
             reading.unlock();
         }
     }
@@ -432,7 +439,7 @@ public final class Consumer implements AutoCloseable {
                 doneBefore = handled.doneCount();
                 reads.polled();
             }
-            takeUp();
+            takeUp(Duration.ZERO);
             boolean any = false;
             for (PartitionFeed feed : inTurn()) {
                 for (int given = 0; given < IN_A_ROW_MAX && offerNext(feed, pool); given++) {
@@ -636,6 +643,11 @@ public final class Consumer implements AutoCloseable {
         public void end(TopicPartition partition) {
             remove(partition);
         }
+
+        @Override
+        public void changed() {
+            signal.raise();
+        }
     }
 
     private final class OfTheGroup implements RecordWorkers.Mandate {
@@ -650,9 +662,9 @@ public final class Consumer implements AutoCloseable {
         }
     }
 
-    private void takeUp() {
+    private void takeUp(Duration away) {
         if (group != null) {
-            group.takeUp();
+            group.takeUp(away);
         }
     }
 

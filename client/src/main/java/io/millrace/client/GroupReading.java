@@ -25,7 +25,7 @@ final class GroupReading {
     /** A commit waits for earlier ones for as long as so many may take: else there would be more and more of them. */
     private static final int EARLIER_COMMITS_MAX = 2;
 
-    /** So long the thread that reads waits for what is usually there at once; others may have records for it meanwhile. */
+    /** So long at most the thread that reads waits for what is usually there at once; others may have records for it meanwhile. */
     private static final Duration HURRY = Duration.ofSeconds(1);
 
     private static final long FOR_EVER_NANOS = TimeUnit.DAYS.toNanos(365);
@@ -36,6 +36,9 @@ final class GroupReading {
 
         /** Nothing more of it is handed out. */
         void end(TopicPartition partition);
+
+        /** There is something to take up. From any thread. */
+        void changed();
     }
 
     private final GroupMember member;
@@ -110,11 +113,13 @@ final class GroupReading {
     /**
      * What the group has decided meanwhile.
      *
+     * @param away for how long the thread that reads may not come back. It waits for the last commits of what is revoked if that is the shorter
+     *     delay; so partitions that stay do not pause for an application that polls all the time, and one that rarely does lets go in time
      * @throws MillraceException once, if it has refused another subscription
      */
-    void takeUp() {
+    void takeUp(Duration away) {
         takeUpLoss();
-        letGo();
+        letGo(away.compareTo(HURRY) < 0 ? away : HURRY);
         beginNew();
         commitWhenDue();
         MillraceException refusal = member.takeRefusal();
@@ -147,7 +152,7 @@ final class GroupReading {
     }
 
     /** Of what is to be let go of nothing more is handed out; it goes when all that was handed out is handled. */
-    private void letGo() {
+    private void letGo(Duration patience) {
         Set<GroupMembership.Owned> handledAll = new HashSet<>();
         Set<GroupMembership.Owned> late = new HashSet<>();
         Set<GroupMembership.Owned> all = new HashSet<>(member.toLetGo());
@@ -173,7 +178,7 @@ final class GroupReading {
         }
         try {
             if (!handledAll.isEmpty()) {
-                beginToLeave(handledAll);
+                beginToLeave(handledAll, patience);
             }
         } finally {
             letGoWhatIsCommitted();
@@ -181,13 +186,14 @@ final class GroupReading {
     }
 
     /** The application is done with them after this; their commits may not be, without which the next owner handles some records again. */
-    private void beginToLeave(Set<GroupMembership.Owned> revoked) {
+    private void beginToLeave(Set<GroupMembership.Owned> revoked, Duration patience) {
         try {
-            revoke(names(revoked), HURRY);
+            revoke(names(revoked), patience);
         } finally {
             CompletableFuture<?> commits = begunCommits(); // the listener's too
             leaving.add(new Leaving(revoked, commits, timers.nanoTime()));
-            await(commits, HURRY);
+            Futures.then(commits, done -> partitions.changed(), failure -> partitions.changed());
+            await(commits, patience);
         }
     }
 

@@ -482,6 +482,43 @@ class GroupConsumerTest {
         assertThat(records).doesNotHaveDuplicates();
     }
 
+    /** Found by bin/bench: the thread that polls waited for that commit. */
+    @Test
+    void whatStaysIsReadWhileTheLastCommitOfWhatGoesIsOnItsWay() {
+        cluster.createTopic("orders", 2);
+        produce("orders", 2, 20);
+        List<ConsumerRecord> records = new ArrayList<>();
+        Consumer first = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        first.subscribe(List.of("orders"), listener("first"));
+        pollUntil(() -> records.size() == 20, records, first);
+        fixture.timers.hold(); // no time passes between two polls
+        cluster.groups().loseLeaders(1);
+        assertThat(first.poll(Duration.ZERO)).isEmpty();
+        Consumer second = consumer(MANUAL);
+        second.subscribe(List.of("orders"));
+        Thread reader = new Thread(() -> {
+            while (heard.size() < 2) {
+                records.addAll(first.poll(Duration.ZERO));
+            }
+        });
+        reader.setDaemon(true);
+        reader.start();
+        pollUntil(
+                () -> {
+                    assertThat(reader.getState()).isNotEqualTo(Thread.State.TIMED_WAITING);
+                    return !reader.isAlive();
+                },
+                new ArrayList<>(),
+                second);
+
+        produce("orders", 2, 2);
+        pollUntil(() -> records.size() == 21, records, first, second);
+        assertThat(second.assignment()).isEmpty();
+        fixture.timers.release();
+        pollUntil(() -> records.size() == 22, records, first, second);
+        assertThat(records).doesNotHaveDuplicates();
+    }
+
     /** One partition is on its way to the other member when the consumer is closed. */
     @Test
     void whoIsClosedCommitsAlsoWhatIsOnItsWayOut() throws InterruptedException {

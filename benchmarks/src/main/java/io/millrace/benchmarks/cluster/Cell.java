@@ -127,7 +127,7 @@ enum Cell {
     /** Whether whoever has done this does the other as fast as it can. */
     boolean warmsUp(Cell other) {
         boolean isAlike = kind.work == other.kind.work && recordBytes == other.recordBytes;
-        boolean hasSingleRecords = other.kind.isPaced() || other.kind == Kind.BATCH;
+        boolean hasSingleRecords = other.kind.isPaced() || other.kind == Kind.BATCH || other.kind == Kind.REBALANCE;
         return isAlike && (!kind.isPaced() || hasSingleRecords);
     }
 
