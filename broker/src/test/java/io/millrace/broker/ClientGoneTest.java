@@ -7,17 +7,22 @@ import io.grpc.stub.ClientCallStreamObserver;
 import io.grpc.stub.ClientResponseObserver;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
-/** A client that is gone in the middle of what it sends. */
+/** A client that is gone in the middle of what it sends, or waits no longer. */
 class ClientGoneTest extends WithOneBroker {
     private static final int BATCHES = 200;
 
@@ -83,5 +88,35 @@ class ClientGoneTest extends WithOneBroker {
         assertThat(messages.fetch(fetch(topic, 0, 0).setMaxBytes(MIB).build()).getRecordsList())
                 .extracting(record -> record.getValue().toStringUtf8())
                 .isEqualTo(IntStream.range(0, BATCHES).mapToObj(i -> "v" + i).toList());
+    }
+
+    @Test
+    void aBatchWhoseDeadlinePassesIsToldSoAndIsThereOnceWhenItIsSentAgain(@TempDir Path other) throws Exception {
+        try (TestBroker slow = TestBroker.start(other, Map.of("millrace.partition.linger", "1 s"))) {
+            var unused = AdminServiceGrpc.newBlockingStub(slow.channel())
+                    .createTopic(CreateTopicRequest.newBuilder()
+                            .setName("late")
+                            .setPartitions(1)
+                            .setReplicationFactor(1)
+                            .build());
+            var stream = MessageServiceGrpc.newBlockingV2Stub(slow.channel()).produceStream();
+            int sequence = -1;
+            ProduceStreamResponse answer;
+            do { // the first, unless the machine stood still
+                stream.write(ProduceStreamRequest.newBuilder()
+                        .setRequest(batches("late", numbered(9, ++sequence)))
+                        .setTimeoutMillis(100)
+                        .build());
+                answer = stream.read();
+            } while (!answer.hasError() && sequence < 5);
+            stream.halfClose();
+            assertThat(answer.getError().getReason()).isIn(ErrorReason.OUTCOME_UNKNOWN, ErrorReason.DEADLINE_PASSED);
+
+            var calls = MessageServiceGrpc.newBlockingStub(slow.channel());
+            assertThat(calls.produce(batches("late", numbered(9, sequence))).getBaseOffset())
+                    .isEqualTo(sequence);
+            assertThat(calls.produce(batches("late", numbered(9, sequence + 1))).getBaseOffset())
+                    .isEqualTo(sequence + 1);
+        }
     }
 }

@@ -34,7 +34,7 @@
  * <p>A consumer fetches each partition for itself ({@link io.millrace.client.PartitionFeed}), one fetch at a time: so one without a leader, or
  * paused, or slow keeps no other waiting, and back-pressure is not to ask. Batches are decoded by the thread that takes the records.
  *
- * <p>Bounds: the producer's buffer, in bytes; five requests a partition; what a consumer fetches ahead,
+ * <p>Bounds: the producer's buffer, in bytes; the requests of a partition; what a consumer fetches ahead,
  * in bytes a partition, and the queues of its workers; one metadata request a topic. Time, chance and channels
  * are handed in, so tests hold all three.
  */

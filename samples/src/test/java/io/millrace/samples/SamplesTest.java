@@ -2,6 +2,11 @@ package io.millrace.samples;
 
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
+import java.io.IOException;
+import java.lang.reflect.Method;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -12,32 +17,21 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Timeout(300)
 @ExtendWith(MillraceExtension.class)
 class SamplesTest {
-    interface Main {
-        void run(String... args);
-    }
-
-    static Stream<Main> samples() {
-        return Stream.of(
-                QuickstartSample::main,
-                BatchSample::main,
-                CallbackSample::main,
-                PartitionersSample::main,
-                IdempotentRetrySample::main,
-                HighThroughputSample::main,
-                ConsumerSample::main,
-                ReplaySample::main,
-                FollowerReadSample::main,
-                WorkerPoolSample::main,
-                GroupSample::main,
-                SeveralGroupsSample::main,
-                DynamicSubscribeSample::main,
-                ManualCommitSample::main);
+    static List<String> samples() throws IOException {
+        try (Stream<Path> sources = Files.list(Path.of("src/main/java/io/millrace/samples"))) {
+            return sources.map(source -> source.getFileName().toString().replace(".java", ""))
+                    .filter(name -> name.matches(".+Sample"))
+                    .sorted()
+                    .toList();
+        }
     }
 
     @ParameterizedTest
     @MethodSource("samples")
-    void doesWhatItSays(Main sample, EmbeddedCluster cluster) {
-        sample.run(cluster.bootstrap());
-        sample.run(cluster.bootstrap()); // on what the first run left
+    void doesWhatItSays(String sample, EmbeddedCluster cluster) throws ReflectiveOperationException {
+        Method main = Class.forName("io.millrace.samples." + sample).getMethod("main", String[].class);
+        Object arguments = new String[] {cluster.bootstrap()};
+        main.invoke(null, arguments);
+        main.invoke(null, arguments); // on what the first run left
     }
 }

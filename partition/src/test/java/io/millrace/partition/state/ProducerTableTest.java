@@ -65,10 +65,12 @@ class ProducerTableTest {
         for (int i = 0; i < 18; i++) {
             append(batch(7, 0, i * 10, 10));
         }
-        assertThat(verdict(batch(7, 0, 20, 10))).isEqualTo(new Duplicate(20));
-        assertThat(verdict(batch(7, 0, 170, 10))).isEqualTo(new Duplicate(170));
-        assertThat(verdict(batch(7, 0, 10, 10))).isEqualTo(DuplicateTooOld.DUPLICATE_TOO_OLD);
-        assertThat(verdict(batch(7, 0, 0, 10))).isEqualTo(DuplicateTooOld.DUPLICATE_TOO_OLD);
+        for (ProducerTable each : List.of(table, ProducerTable.fromBytes(table.toBytes()))) {
+            assertThat(each.verdictOn(batch(7, 0, 20, 10))).isEqualTo(new Duplicate(20));
+            assertThat(each.verdictOn(batch(7, 0, 170, 10))).isEqualTo(new Duplicate(170));
+            assertThat(each.verdictOn(batch(7, 0, 10, 10))).isEqualTo(DuplicateTooOld.DUPLICATE_TOO_OLD);
+            assertThat(each.verdictOn(batch(7, 0, 0, 10))).isEqualTo(DuplicateTooOld.DUPLICATE_TOO_OLD);
+        }
     }
 
     @Example
