@@ -80,7 +80,12 @@ enum Cell {
         List<Metric> metrics() {
             return switch (this) {
                 case THROUGHPUT ->
-                    List.of(Metric.RECORDS_PER_SECOND, Metric.SERVER_CPU, Metric.CLIENT_CPU, Metric.SERVER_RSS);
+                    List.of(
+                            Metric.RECORDS_PER_SECOND,
+                            Metric.SERVER_CPU,
+                            Metric.CLIENT_CPU,
+                            Metric.SERVER_RSS,
+                            Metric.SERVER_RSS_PER_RECORDS);
                 case LATENCY -> List.of(Metric.P50, Metric.P99, Metric.P999, Metric.SERVER_CPU);
                 case READ ->
                     List.of(

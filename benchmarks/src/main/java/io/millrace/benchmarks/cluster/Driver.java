@@ -53,7 +53,8 @@ final class Driver {
         metrics.put(Metric.RECORDS_PER_SECOND, result.recordsPerSecond());
         metrics.put(Metric.CLIENT_CPU, meter.clientCpuSeconds() / result.acknowledged() * 1e6);
         metrics.put(Metric.SERVER_CPU, meter.serverCpuSeconds() / result.acknowledged() * 1e6);
-        metrics.put(Metric.SERVER_RSS, meter.serverRssBytes() / 1048576.0);
+        metrics.put(Metric.SERVER_RSS, meter.serverRssMebibytes());
+        metrics.put(Metric.SERVER_RSS_PER_RECORDS, meter.serverRssMebibytes() / result.acknowledged() * 1e6);
         return new TaskResult(null, metrics, null);
     }
 

@@ -37,8 +37,8 @@ final class Meter implements Load.Listener {
         return server.cpuSeconds();
     }
 
-    long serverRssBytes() {
-        return server.rssBytes();
+    double serverRssMebibytes() {
+        return server.rssBytes() / 1048576.0;
     }
 
     /** Of all servers, from disks; what the page cache had is not counted. */

@@ -8,6 +8,8 @@ enum Metric {
     SERVER_CPU("server CPU s per million records", false, 1),
     CLIENT_CPU("client CPU s per million records", false, 1),
     SERVER_RSS("RSS of the three servers, MiB", false, 0),
+    /** Brokers do not grow with what they are sent, so this falls with longer runs: only its ratios mean something. */
+    SERVER_RSS_PER_RECORDS("the same per million records of the run, MiB", false, 0),
     P50("due to acknowledged, p50, ms", false, 2),
     P99("due to acknowledged, p99, ms", false, 2),
     P999("due to acknowledged, p99.9, ms", false, 2),

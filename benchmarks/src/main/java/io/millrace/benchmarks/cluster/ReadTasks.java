@@ -41,7 +41,7 @@ final class ReadTasks {
         metrics.put(Metric.READ_WARM, records / warmSeconds);
         metrics.put(Metric.READ_COLD, records / coldSeconds);
         metrics.put(Metric.FROM_DISK, 100.0 * cold.serverReadBytes() / records / task.recordBytes());
-        metrics.put(Metric.SERVER_RSS, cold.serverRssBytes() / 1048576.0);
+        metrics.put(Metric.SERVER_RSS, cold.serverRssMebibytes());
         return new TaskResult(null, metrics, null);
     }
 
