@@ -7,19 +7,38 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class ProducerIdsTest {
     private final Deque<CompletableFuture<ProducerIds.Block>> asked = new ArrayDeque<>();
-    private final ProducerIds ids = new ProducerIds(() -> {
-        CompletableFuture<ProducerIds.Block> answer = new CompletableFuture<>();
-        asked.add(answer);
-        return answer;
-    });
+    private final ProducerIds ids = new ProducerIds(
+            () -> {
+                CompletableFuture<ProducerIds.Block> answer = new CompletableFuture<>();
+                asked.add(answer);
+                return answer;
+            },
+            new Random(1));
 
+    /** Without what is random of it. */
     private CompletableFuture<Long> next() {
-        return ids.next().toCompletableFuture();
+        return ids.next().toCompletableFuture().thenApply(id -> id >> 20);
+    }
+
+    /** Found by a user, who wrote with the id after his own: the first record of its later owner was acknowledged and not written. */
+    @Test
+    void anIdDoesNotTellTheNext() {
+        List<CompletableFuture<Long>> given = Stream.generate(() -> ids.next().toCompletableFuture())
+                .limit(10)
+                .toList();
+        asked.remove().complete(new ProducerIds.Block(7_000, 10));
+        long[] sorted =
+                given.stream().mapToLong(CompletableFuture::join).sorted().toArray();
+        assertThat(IntStream.range(1, sorted.length).mapToObj(i -> sorted[i] - sorted[i - 1]))
+                .doesNotHaveDuplicates();
     }
 
     @Test

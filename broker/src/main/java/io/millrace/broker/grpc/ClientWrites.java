@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** What one call of a client writes: within the room that its connection has for records and for answers, and until it ends. For any thread. */
+/** What one call of a client writes: within the room that its connection has for records and for answers. For any thread. */
 final class ClientWrites {
     private final PartitionGateway gateway;
     private final RequestMemory pending;

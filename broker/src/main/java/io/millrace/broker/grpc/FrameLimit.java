@@ -149,6 +149,7 @@ final class FrameLimit {
                         push(out, passed);
                     }
                 } catch (FailureException e) {
+                    frames.forget(); // the client may go on for long
                     fail(out, e);
                     drop(bytes);
                 }
@@ -201,6 +202,10 @@ final class FrameLimit {
                 }
             }
             return out;
+        }
+
+        void forget() {
+            held = ByteString.emptyByteString();
         }
 
         /** The bytes to go on with; none if the message in {@code held} is not complete. */

@@ -2,6 +2,7 @@ package io.millrace.broker.health;
 
 import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -27,12 +28,21 @@ public final class Clocks {
         }
     }
 
-    /** @param median where that of all clocks may be, wherever this one is */
-    private record Heard(Map<Integer, Reading> others, Reading median) {}
+    /** Longer than a reading is kept: until then, a clock that was wrong and another one that is wrong now may look like a majority. */
+    static final Duration LATELY = ClockWatch.EVERY.multipliedBy(3);
+
+    /**
+     * @param median where that of all clocks may be, wherever this one is
+     * @param leastAheadMillis of the monotonic clock, of the times that were agreed {@link #LATELY}
+     */
+    private record Heard(Map<Integer, Reading> others, Reading median, long leastAheadMillis) {}
 
     private final LongSupplier wallMillis;
     private final LongSupplier monotonicMillis;
-    private volatile Heard heard = new Heard(Map.of(), new Reading(Long.MIN_VALUE, Long.MAX_VALUE));
+    private volatile Heard heard = new Heard(Map.of(), new Reading(Long.MIN_VALUE, Long.MAX_VALUE), Long.MAX_VALUE);
+
+    /** How far the agreed time was ahead of the monotonic clock, by that clock's time. Only for who calls {@link #are}. */
+    private final SortedMap<Long, Long> agreedLately = new TreeMap<>();
 
     /** Of this broker's two clocks: the one that tells milliseconds since 1970, and the one that nobody sets. */
     public Clocks(LongSupplier wallMillis, LongSupplier monotonicMillis) {
@@ -45,23 +55,24 @@ public final class Clocks {
      * one clock that jumps deletes no records. Of two that differ the earlier counts; a broker that hears of no other goes by its own.
      */
     public long agreedMillis() {
-        return agreedMillis(heard);
-    }
-
-    private long agreedMillis(Heard with) {
         long monotonic = monotonicMillis();
-        return monotonic + with.median().closestTo(wallMillis() - monotonic);
+        return monotonic + heard.median().closestTo(wallMillis() - monotonic);
     }
 
     /**
      * The time by which records are deleted: the agreed one, if it rests on more than this broker's clock or there is no other. While none of the
-     * others answers, as just after a start, it is 0: nothing goes for its age then, while what is too much still does (decision 033).
+     * others answers, as just after a start, it is 0: nothing goes for its age then, while what is too much still does. A step forward
+     * counts when it has lasted for half a minute (decision 033).
      *
      * @param brokers how many the cluster has
      */
     public long retentionMillis(int brokers) {
         Heard now = heard;
-        return brokers == 1 || !now.others().isEmpty() ? agreedMillis(now) : 0;
+        if (brokers > 1 && now.others().isEmpty()) {
+            return 0;
+        }
+        long monotonic = monotonicMillis();
+        return monotonic + Math.min(now.median().closestTo(wallMillis() - monotonic), now.leastAheadMillis());
     }
 
     /**
@@ -96,7 +107,10 @@ public final class Clocks {
         Reading median = new Reading(
                 middle == 0 ? Long.MIN_VALUE : sorted(all.values(), Reading::aheadMillisMin)[middle - 1],
                 all.isEmpty() ? Long.MAX_VALUE : sorted(all.values(), Reading::aheadMillisMax)[middle]);
-        heard = new Heard(Map.copyOf(all), median);
+        long monotonic = monotonicMillis();
+        agreedLately.headMap(monotonic - LATELY.toMillis()).clear();
+        agreedLately.merge(monotonic, median.closestTo(wallMillis() - monotonic), Math::min);
+        heard = new Heard(Map.copyOf(all), median, Collections.min(agreedLately.values()));
     }
 
     private static long[] sorted(Collection<Reading> readings, ToLongFunction<Reading> bound) {

@@ -16,6 +16,7 @@ public final class Call {
     private final long deadlineMillis;
     private final ActorRef<RequestRouter.Command> router;
     private final CompletableFuture<PartitionReply> answer = new CompletableFuture<>();
+    private volatile boolean cancelled;
 
     Call(PartitionTarget target, Request request, long deadlineMillis, ActorRef<RequestRouter.Command> router) {
         this.target = target;
@@ -28,11 +29,27 @@ public final class Call {
         return answer;
     }
 
-    /** Nobody waits for the answer any more: lets go of what the request holds. It may have been done all the same. */
+    /**
+     * Nobody waits for the answer any more: lets go of what the request holds. It may have been done all the same. A write ends only when
+     * the router says so, and is counted until then: mailboxes and queues that its records are in cannot be made to give them up.
+     */
     public void cancel() {
-        if (answer.cancel(false)) {
+        if (!answer.isDone()) {
+            cancelled = true;
+            if (!hasRecords()) {
+                drop();
+            }
             router.tell(new RequestRouter.Cancel(this));
         }
+    }
+
+    boolean hasRecords() {
+        return request instanceof Request.Produce;
+    }
+
+    /** Ends it without an answer. */
+    void drop() {
+        answer.cancel(false);
     }
 
     PartitionTarget target() {
@@ -49,7 +66,7 @@ public final class Call {
     }
 
     boolean isCancelled() {
-        return answer.isCancelled();
+        return cancelled;
     }
 
     void succeed(PartitionReply reply) {

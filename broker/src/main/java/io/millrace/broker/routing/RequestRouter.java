@@ -171,6 +171,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private Behavior<Command> onRoute(Route message) {
         Call call = message.call();
         if (call.isCancelled()) {
+            call.drop();
             return this;
         }
         long now = clockMillis.getAsLong();
@@ -255,7 +256,11 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         ActorRef<PartitionCommand> refusedBy = request.sentTo;
         request.problem = problem;
         PartitionKey key = request.call.target().key();
-        backToWaiting(lanes.get(key), request);
+        if (request.call.isCancelled()) {
+            drop(request);
+        } else {
+            backToWaiting(lanes.get(key), request);
+        }
         ActorRef<PartitionCommand> leader = readyLeader(key);
         if (leader != null && !leader.equals(refusedBy)) {
             sendWaiting(key);
@@ -290,11 +295,16 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
 
     private Behavior<Command> onCancel(Cancel message) {
         Pending request = byCall.get(message.call());
-        if (request != null) {
+        if (request != null && (request.sentTo == null || !request.call.hasRecords())) {
             letGo(request);
-            end(request);
+            drop(request);
         }
         return this;
+    }
+
+    private void drop(Pending request) {
+        end(request);
+        request.call.drop();
     }
 
     /** A fetch that waits at a replica would take room there until its time is over. */

@@ -33,7 +33,7 @@ class ClientWritesTest {
     }
 
     @Test
-    void whatWaitsTakesTheRoomOfItsConnectionAndOfNoOtherUntilItsCallEnds() {
+    void whatWaitsTakesTheRoomOfItsConnectionAndOfNoOtherEvenWhenItsCallHasEnded() {
         ClientWrites first = callOf("greedy");
         ClientWrites second = callOf("greedy");
         send(first, 60);
@@ -46,7 +46,7 @@ class ClientWritesTest {
         assertThat(gateway.pendingBytes()).isEqualTo(200);
 
         first.end();
-        send(second, 60);
+        assertThatThrownBy(() -> send(second, 1)).isInstanceOf(FailureException.class);
         assertThat(gateway.pendingBytes()).isEqualTo(200);
     }
 }

@@ -94,6 +94,29 @@ class ClocksTest {
         assertThat(clocks.retentionMillis(3)).isEqualTo(NOW + 1);
     }
 
+    /** Found by a user: what had been heard of a clock that was right again, and this one's jump, deleted everything. */
+    @Test
+    void twoClocksThatAreWrongOneAfterTheOtherAreNoMajority() {
+        othersSay(0, NOW + YEAR, NOW);
+        wall = NOW + YEAR;
+        assertThat(clocks.retentionMillis(3)).isEqualTo(NOW);
+        monotonic += 10_000;
+        othersSay(0, NOW + 10_000 + YEAR, NOW + 10_000); // the first has not answered again yet
+        assertThat(clocks.retentionMillis(3)).isEqualTo(NOW + 10_000);
+    }
+
+    @Test
+    void aStepOfAllClocksCountsWhenItHasLasted() {
+        othersSay(0, NOW, NOW);
+        wall = NOW + YEAR;
+        monotonic += Clocks.LATELY.toMillis();
+        othersSay(0, wall, wall);
+        assertThat(clocks.retentionMillis(3)).isEqualTo(NOW + Clocks.LATELY.toMillis());
+        monotonic++;
+        othersSay(0, wall, wall);
+        assertThat(clocks.retentionMillis(3)).isEqualTo(wall);
+    }
+
     @Test
     void theOnlyBrokerOfAClusterDeletesByItsOwnClock() {
         assertThat(clocks.retentionMillis(1)).isEqualTo(NOW);

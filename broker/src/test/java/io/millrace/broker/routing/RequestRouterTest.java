@@ -287,6 +287,7 @@ class RequestRouterTest {
         Call tooMuch = produce(1);
         assertThat(failure(tooMuch)).isInstanceOf(Failure.Overloaded.class);
         large.cancel();
+        awaitNothingPending();
         for (int i = 0; i < PENDING_REQUESTS_MAX; i++) {
             produce(1);
         }
@@ -308,13 +309,36 @@ class RequestRouterTest {
     void aCancelledRequestIsLetGoOf() {
         Call call = produce(50);
         call.cancel();
-        assertThat(gateway.pendingBytes()).isZero();
+        awaitNothingPending();
 
         Call other = produce(2);
         lead(1, 1, first);
 
         assertThat(sizesSentTo(first, 1)).containsExactly(2);
         assertThat(other.answer().toCompletableFuture()).isNotDone();
+    }
+
+    /** Found by a user: streams that were ended for want of room made room with that, while their records filled the heap. */
+    @Test
+    void aCancelledWriteThatALeaderHasIsCountedUntilThatAnswersAndIsNotSentAgain() {
+        lead(1, 1, first);
+        Call call = produce(50);
+        PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
+        call.cancel();
+        produce(2);
+        PartitionCommand.Produce behind = first.expectMessageClass(PartitionCommand.Produce.class);
+        assertThat(gateway.pendingBytes()).isEqualTo(52);
+
+        sent.replyTo().tell(new PartitionReply.NotLeader(sent.requestId(), OptionalInt.empty()));
+        behind.replyTo().tell(new PartitionReply.NotLeader(behind.requestId(), OptionalInt.empty()));
+        first.awaitAssert(() -> assertThat(gateway.pendingBytes()).isEqualTo(2));
+        lead(2, 2, second);
+
+        assertThat(sizesSentTo(second, 1)).containsExactly(2);
+    }
+
+    private void awaitNothingPending() {
+        first.awaitAssert(() -> assertThat(gateway.pendingBytes()).isZero());
     }
 
     @Test

@@ -139,7 +139,7 @@ public final class GroupMachine {
         Member member = found.get();
         boolean isJoinAgain = heartbeat.epoch() == 0;
         if (heartbeat.epoch() > member.epoch()) {
-            return refused(isAhead(key.memberId()));
+            return refused(isAhead(key.memberId(), heartbeat.epoch(), member));
         } else if (!isJoinAgain && heartbeat.epoch() < sessions.seenEpoch(key)) {
             return refused(
                     new Failure.FencedMemberEpoch(key.group(), key.memberId(), heartbeat.epoch(), member.epoch()));
@@ -170,10 +170,11 @@ public final class GroupMachine {
         return assigned(key.group(), key.memberId());
     }
 
-    /** Its epoch is another coordinator's: it is well, and so will be its next request. */
-    private static Failure isAhead(String memberId) {
+    /** Its epoch is another coordinator's: it is well, and so will be its next request. Or it is made up, and then its session runs out. */
+    private static Failure isAhead(String memberId, long epoch, Member known) {
         return new Failure.CoordinatorUnavailable(
-                "member '" + memberId + "' is ahead of this coordinator, which is being replaced");
+                "member '" + memberId + "' is in epoch " + known.epoch() + " here, not yet in " + epoch
+                        + ": either this coordinator is being replaced, or that epoch is wrong and the member must join again with epoch 0");
     }
 
     private GroupReply join(GroupCommand.Heartbeat heartbeat, Step step) {
@@ -377,7 +378,7 @@ public final class GroupMachine {
         } else if (!hasRoomFor(commit.group())) {
             return tooMany(commit.group());
         } else if (ofMember && commit.epoch() > member.get().epoch()) {
-            return refused(isAhead(commit.memberId()));
+            return refused(isAhead(commit.memberId(), commit.epoch(), member.get()));
         } else if (ofMember && commit.epoch() < 1) {
             return refused(new Failure.FencedMemberEpoch(
                     commit.group(),
@@ -444,7 +445,7 @@ public final class GroupMachine {
             if (member.isEmpty()) {
                 return refused(new Failure.UnknownMember(fetch.group(), fetch.memberId()));
             } else if (fetch.epoch() > member.get().epoch()) {
-                return refused(isAhead(fetch.memberId()));
+                return refused(isAhead(fetch.memberId(), fetch.epoch(), member.get()));
             }
         }
         List<GroupReply.OffsetOf> offsets = group.map(GroupMachine::offsetsOf).orElse(List.of());
