@@ -64,8 +64,8 @@ public final class Consumer implements AutoCloseable {
 
     private volatile @Nullable RecordWorkers running;
 
-    /** When the last poll ended. */
-    private long polledNanos;
+    /** What the last poll gave, until the application comes back for more. Guarded by {@link #reading}. */
+    private @Nullable PolledRecords polled;
 
     private volatile boolean closed;
     /** Null until somebody reads for the first time. */
@@ -85,7 +85,6 @@ public final class Consumer implements AutoCloseable {
         this.clientSettings = clientSettings;
         this.calls = calls;
         this.timers = timers;
-        this.polledNanos = timers.nanoTime();
         this.random = random;
         this.whenClosed = whenClosed;
         GroupSettings groupSettings = settings.group();
@@ -223,13 +222,11 @@ public final class Consumer implements AutoCloseable {
         }
     }
 
-    /** Leaves the group: commits what is handled, if that is automatic, and reads nothing any more. Not while another thread polls. */
+    /** Leaves the group, with the commit that {@link #close} makes, and reads nothing any more. Not while another thread polls. */
     public void unsubscribe() {
         begin();
         try {
-            if (group != null) {
-                group.leave(assignment());
-            }
+            leave();
         } finally {
             reading.unlock();
         }
@@ -344,7 +341,7 @@ public final class Consumer implements AutoCloseable {
     /**
      * The next records, of each partition in order; waits for the first one. Partitions take turns.
      *
-     * @return at most {@link ConsumerSettings#pollRecordsMax}; empty if the time is over first, or {@link #wakeup} was called
+     * @return unmodifiable; at most {@link ConsumerSettings#pollRecordsMax}; empty if the time is over first, or {@link #wakeup} was called
      * @throws MillraceException OFFSET_OUT_OF_RANGE with the policy {@link ResetPolicy#ERROR}, CORRUPT_BATCH, UNKNOWN_TOPIC and
      *     UNKNOWN_PARTITION of what was {@link #assign}ed, and others that do not pass, each time until the application
      *     seeks, or assigns other partitions; the topic and partition are in its metadata. CLOSED and INTERRUPTED
@@ -353,20 +350,19 @@ public final class Consumer implements AutoCloseable {
         long deadlineNanos = System.nanoTime() + Durations.bounded(timeout).toNanos();
         begin();
         try {
-            Duration away = Duration.ofNanos(timers.nanoTime() - polledNanos);
-            // What was given before is handled: the application is done with it.
-            feeds.values().forEach(this::reached);
+            allPolledIsHandled();
             while (true) {
                 long seen = signal.count(); // before the look: close() raises it after its word
                 checkOpen();
                 if (group != null) {
                     group.polled(); // also while this waits for hours
                 }
-                takeUp(away);
+                takeUp();
                 throwNewFailure();
                 List<ConsumerRecord> records = takeSome();
                 if (!records.isEmpty()) {
-                    return records;
+                    polled = new PolledRecords(records);
+                    return polled;
                 }
                 throwFailure();
                 // Who waits is alive, and has to say so, even if nobody answers the group's heartbeats.
@@ -377,7 +373,6 @@ public final class Consumer implements AutoCloseable {
                 }
             }
         } finally {
-            polledNanos = timers.nanoTime();
             reading.unlock();
         }
     }
@@ -400,7 +395,7 @@ public final class Consumer implements AutoCloseable {
     public void forEach(WorkerSettings workers, RecordHandler handler) {
         begin();
         try (RecordWorkers pool = new RecordWorkers(workers, handler, new OfTheGroup(), this::done, signal::raise)) {
-            feeds.values().forEach(this::reached); // what was polled before is handled
+            allPolledIsHandled();
             running = pool;
             distribute(pool);
         } finally {
@@ -439,7 +434,7 @@ public final class Consumer implements AutoCloseable {
                 doneBefore = handled.doneCount();
                 reads.polled();
             }
-            takeUp(Duration.ZERO);
+            takeUp();
             boolean any = false;
             for (PartitionFeed feed : inTurn()) {
                 for (int given = 0; given < IN_A_ROW_MAX && offerNext(feed, pool); given++) {
@@ -566,7 +561,7 @@ public final class Consumer implements AutoCloseable {
 
     /**
      * Commits how far this consumer has come: everything that was polled, or that the workers of {@link #forEach} have handled.
-     * Waits until it is committed. While the consumer is being closed, what was polled last does not count, as {@link #close} says.
+     * Waits until it is committed. While the consumer is being closed, what was polled last counts as {@link #close} says.
      *
      * @throws MillraceException UNKNOWN_MEMBER, FENCED_MEMBER_EPOCH and PARTITION_NOT_OWNED, if the group has given partitions to others, or
      *     what any call may fail with
@@ -643,11 +638,6 @@ public final class Consumer implements AutoCloseable {
         public void end(TopicPartition partition) {
             remove(partition);
         }
-
-        @Override
-        public void changed() {
-            signal.raise();
-        }
     }
 
     private final class OfTheGroup implements RecordWorkers.Mandate {
@@ -662,9 +652,29 @@ public final class Consumer implements AutoCloseable {
         }
     }
 
-    private void takeUp(Duration away) {
+    private void takeUp() {
         if (group != null) {
-            group.takeUp(away);
+            group.takeUp();
+        }
+    }
+
+    /** Who comes back for more is done with what he has. */
+    private void allPolledIsHandled() {
+        polled = null;
+        feeds.values().forEach(this::reached);
+    }
+
+    /** By who holds {@link #reading}. */
+    private void leave() {
+        PolledRecords last = polled;
+        if (last != null) {
+            synchronized (handled) {
+                allPolledIsHandled();
+                last.firstUnhandled().forEach(handled::leftAt);
+            }
+        }
+        if (group != null) {
+            group.leave(assignment());
         }
     }
 
@@ -704,9 +714,13 @@ public final class Consumer implements AutoCloseable {
     }
 
     /**
-     * Reads no more. In a group, commits what is handled, if that is automatic – of what was polled last, it is not known – and leaves, so
+     * Reads no more. In a group, commits what is handled, if that is automatic, and leaves, so
      * that others get the partitions at once. A {@link #poll} that waits fails with CLOSED; {@link #forEach} returns, when what its workers have is handled,
      * and this waits for it.
+     *
+     * <p>What was polled last counts as handled, as it would with the next poll. But where a loop over it was left early, by an exception or by {@code
+     * break}, only the records before that place do; and if another thread closes than the one that polled, only those that a loop has passed. Who
+     * collects records first, and may fail when he works on them afterwards, should commit by hand (decision 034).
      *
      * @throws IllegalStateException if a handler calls it: it should call {@link #wakeup}
      */
@@ -717,9 +731,7 @@ public final class Consumer implements AutoCloseable {
         signal.raise();
         reading.lock();
         try {
-            if (group != null) {
-                group.leave(assignment());
-            }
+            leave();
             synchronized (this) {
                 Set.copyOf(feeds.keySet()).forEach(this::remove);
             }

@@ -32,9 +32,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -181,11 +181,9 @@ final class GroupMember {
         return taken;
     }
 
-    /** What it has begun with and not let go of. */
-    synchronized Set<TopicPartition> acting() {
-        return membership == null
-                ? new HashSet<>()
-                : membership.acting().stream().map(Owned::partition).collect(Collectors.toCollection(HashSet::new));
+    /** What the application has begun with, and takes for its own. */
+    synchronized Set<Owned> held() {
+        return membership == null ? Set.of() : membership.held();
     }
 
     synchronized Set<Owned> toLetGo() {
@@ -217,13 +215,33 @@ final class GroupMember {
         return membership != null && membership.begin(owned);
     }
 
-    /** Nothing of these is handled any more, and all that was is committed. Tells the coordinator at once. */
-    void letGo(Set<Owned> partitions) {
+    /**
+     * The application is done with these. They are let go of when the commits have ended, or had their time, by whichever thread sees that: the
+     * one that reads neither waits for it nor has to come back for it.
+     */
+    void letGoAfter(CompletableFuture<?> commits, Set<Owned> partitions) {
+        GroupMembership member;
+        Set<Owned> left;
         synchronized (this) {
-            if (membership == null) {
+            partitions.forEach(owned -> lost.remove(owned.partition())); // it has heard that they go
+            member = membership;
+            if (member == null) {
                 return;
             }
-            membership.letGo(partitions);
+            left = member.revoke(partitions);
+        }
+        Futures.then(
+                commits.copy().orTimeout(commitTimeout().toMillis(), TimeUnit.MILLISECONDS),
+                done -> letGo(member, left),
+                failure -> letGo(member, left));
+    }
+
+    private void letGo(GroupMembership member, Set<Owned> partitions) {
+        synchronized (this) {
+            if (member != membership) {
+                return;
+            }
+            member.letGo(partitions);
         }
         askOffsets(); // of a topic that was made anew
         heartbeat();
@@ -432,7 +450,7 @@ final class GroupMember {
     private void lose() {
         GroupMembership member = membership;
         if (member != null) {
-            member.acting().forEach(owned -> lost.add(owned.partition()));
+            member.held().forEach(owned -> lost.add(owned.partition()));
         }
         membership = null;
         offsets.clear();

@@ -21,6 +21,8 @@ final class GroupMembership {
     private final Set<Owned> acting = new LinkedHashSet<>();
     /** Of these, those that are on their way out. */
     private final Set<Owned> leaving = new HashSet<>();
+    /** Of these, those that the application is done with: only their last commits are not. */
+    private final Set<Owned> revoked = new HashSet<>();
 
     /** @param memberId unlike any other, for one membership only */
     GroupMembership(String memberId) {
@@ -58,10 +60,26 @@ final class GroupMembership {
                 .collect(Collectors.toSet());
     }
 
-    /** What it is to let go of, also if it is given back before that is done: then it is begun with anew. */
+    /** What the application is to let go of, also if it is given back before that is done: then it is begun with anew. */
     Set<Owned> toLetGo() {
         acting.stream().filter(owned -> !assignment.contains(owned)).forEach(leaving::add);
-        return Set.copyOf(leaving);
+        return notRevoked(leaving);
+    }
+
+    /** The application is done with these. Returns those that are still to be {@link #letGo}. */
+    Set<Owned> revoke(Set<Owned> partitions) {
+        Set<Owned> left = partitions.stream().filter(leaving::contains).collect(Collectors.toSet());
+        revoked.addAll(left);
+        return left;
+    }
+
+    /** What the application takes for its own. */
+    Set<Owned> held() {
+        return notRevoked(acting);
+    }
+
+    private Set<Owned> notRevoked(Set<Owned> partitions) {
+        return partitions.stream().filter(owned -> !revoked.contains(owned)).collect(Collectors.toSet());
     }
 
     /** What it acts on. */
@@ -78,6 +96,7 @@ final class GroupMembership {
     void letGo(Set<Owned> partitions) {
         acting.removeAll(partitions);
         leaving.removeAll(partitions);
+        revoked.removeAll(partitions);
     }
 
     /** All that it acts on, or may begin to act on: within one epoch that never grows (rule 1). */

@@ -2,11 +2,9 @@ package io.millrace.client;
 
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -25,7 +23,7 @@ final class GroupReading {
     /** A commit waits for earlier ones for as long as so many may take: else there would be more and more of them. */
     private static final int EARLIER_COMMITS_MAX = 2;
 
-    /** So long at most the thread that reads waits for what is usually there at once; others may have records for it meanwhile. */
+    /** So long a thread that was interrupted still waits for what is usually there at once. */
     private static final Duration HURRY = Duration.ofSeconds(1);
 
     private static final long FOR_EVER_NANOS = TimeUnit.DAYS.toNanos(365);
@@ -36,9 +34,6 @@ final class GroupReading {
 
         /** Nothing more of it is handed out. */
         void end(TopicPartition partition);
-
-        /** There is something to take up. From any thread. */
-        void changed();
     }
 
     private final GroupMember member;
@@ -62,11 +57,6 @@ final class GroupReading {
 
     private CompletableFuture<?> lastCommitBack = begunCommits;
     private final Map<GroupMembership.Owned, Long> leavingSinceNanos = new HashMap<>();
-
-    /** Partitions that are revoked, and the commits that have to come before they go. */
-    private record Leaving(Set<GroupMembership.Owned> partitions, CompletableFuture<?> commits, long sinceNanos) {}
-
-    private final List<Leaving> leaving = new ArrayList<>();
 
     private volatile boolean committing;
     private long committedNanos;
@@ -111,15 +101,13 @@ final class GroupReading {
     }
 
     /**
-     * What the group has decided meanwhile.
+     * What the group has decided meanwhile. It waits for no broker, so partitions that stay do not pause.
      *
-     * @param away for how long the thread that reads may not come back. It waits for the last commits of what is revoked if that is the shorter
-     *     delay; so partitions that stay do not pause for an application that polls all the time, and one that rarely does lets go in time
      * @throws MillraceException once, if it has refused another subscription
      */
-    void takeUp(Duration away) {
+    void takeUp() {
         takeUpLoss();
-        letGo(away.compareTo(HURRY) < 0 ? away : HURRY);
+        letGo();
         beginNew();
         commitWhenDue();
         MillraceException refusal = member.takeRefusal();
@@ -131,9 +119,7 @@ final class GroupReading {
     /** Returns the partitions that were lost. */
     private Set<TopicPartition> takeUpLoss() {
         Set<TopicPartition> lost = member.takeLost();
-        if (!lost.isEmpty()) {
-            lose(notRevokedYet(lost));
-        }
+        lose(lost);
         return lost;
     }
 
@@ -152,11 +138,10 @@ final class GroupReading {
     }
 
     /** Of what is to be let go of nothing more is handed out; it goes when all that was handed out is handled. */
-    private void letGo(Duration patience) {
+    private void letGo() {
         Set<GroupMembership.Owned> handledAll = new HashSet<>();
         Set<GroupMembership.Owned> late = new HashSet<>();
-        Set<GroupMembership.Owned> all = new HashSet<>(member.toLetGo());
-        leaving.forEach(each -> all.removeAll(each.partitions()));
+        Set<GroupMembership.Owned> all = member.toLetGo();
         leavingSinceNanos.keySet().retainAll(all);
         long now = timers.nanoTime();
         for (GroupMembership.Owned owned : all) {
@@ -173,47 +158,17 @@ final class GroupReading {
             try {
                 lose(names(late));
             } finally { // its listener may throw: here, and below
-                member.letGo(late);
+                member.letGoAfter(CompletableFuture.completedFuture(true), late);
             }
         }
-        try {
-            if (!handledAll.isEmpty()) {
-                beginToLeave(handledAll, patience);
-            }
-        } finally {
-            letGoWhatIsCommitted();
-        }
-    }
-
-    /** The application is done with them after this; their commits may not be, without which the next owner handles some records again. */
-    private void beginToLeave(Set<GroupMembership.Owned> revoked, Duration patience) {
-        try {
-            revoke(names(revoked), patience);
-        } finally {
-            CompletableFuture<?> commits = begunCommits(); // the listener's too
-            leaving.add(new Leaving(revoked, commits, timers.nanoTime()));
-            Futures.then(commits, done -> partitions.changed(), failure -> partitions.changed());
-            await(commits, patience);
-        }
-    }
-
-    private void letGoWhatIsCommitted() {
-        for (Leaving each : List.copyOf(leaving)) {
-            if (each.commits().isDone()
-                    || timers.nanoTime() - each.sinceNanos()
-                            >= member.commitTimeout().toNanos()) {
-                leaving.remove(each);
-                member.letGo(each.partitions());
+        if (!handledAll.isEmpty()) {
+            try {
+                revoke(names(handledAll));
+            } finally {
+                // The listener's commits too: without them the next owner would handle some records again.
+                member.letGoAfter(begunCommits(), handledAll);
             }
         }
-    }
-
-    /** These are gone, and all that was on its way out is among them. Returns those that the application still takes for its own. */
-    private Set<TopicPartition> notRevokedYet(Set<TopicPartition> all) {
-        Set<TopicPartition> rest = new HashSet<>(all);
-        leaving.forEach(each -> rest.removeAll(names(each.partitions())));
-        leaving.clear();
-        return rest;
     }
 
     private static Set<TopicPartition> names(Set<GroupMembership.Owned> partitions) {
@@ -227,8 +182,8 @@ final class GroupReading {
         }
     }
 
-    private void revoke(Set<TopicPartition> revoked, Duration patience) {
-        await(commitLast(revoked), patience);
+    private void revoke(Set<TopicPartition> revoked) {
+        var unused = commitLast(revoked);
         try {
             member.listener().onRevoked(revoked);
         } finally {
@@ -273,11 +228,11 @@ final class GroupReading {
         assigned.forEach(partitions::end);
         try {
             Set<TopicPartition> lost = takeUpLoss();
-            Set<TopicPartition> last = notRevokedYet(member.acting()); // also what is on its way out
+            Set<TopicPartition> last = new HashSet<>(names(member.held())); // also what is on its way out
             last.addAll(assigned);
             last.removeAll(lost);
             if (!last.isEmpty()) {
-                revoke(last, member.commitTimeout());
+                revoke(last);
             }
         } finally { // its listener may throw
             await(begunCommits(), member.commitTimeout()); // they need the membership

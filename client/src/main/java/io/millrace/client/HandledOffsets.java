@@ -131,6 +131,14 @@ final class HandledOffsets {
         progress.next = nextOffset;
     }
 
+    /** The application has stopped at this record, without handling it. Nothing changes if it has gone further back, or nobody knows where. */
+    synchronized void leftAt(TopicPartition partition, long offset) {
+        Progress progress = partitions.get(partition);
+        if (progress != null) {
+            progress.next = Math.min(progress.next, offset);
+        }
+    }
+
     /**
      * What is open will not be done: it is to begin again.
      *

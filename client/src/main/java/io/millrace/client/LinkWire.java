@@ -71,7 +71,7 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
         try {
             channel.configureBlocking(false);
             channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-            channel.setOption(StandardSocketOptions.SO_KEEPALIVE, true);
+            LinkChannel.keepAlive(channel);
             channel.connect(address);
             this.key = loop.register(channel, SelectionKey.OP_CONNECT, this);
         } catch (IOException | RuntimeException e) {

@@ -56,6 +56,7 @@ final class PartitionQueue {
 
     private final String topic;
     private final int partition;
+    private final AwaitedTopic awaited;
     private final ProducerSettings settings;
     private final Duration linger;
     private final Duration attemptTimeout;
@@ -94,6 +95,7 @@ final class PartitionQueue {
     PartitionQueue(
             String topic,
             int partition,
+            AwaitedTopic awaited,
             ProducerSettings settings,
             Duration attemptTimeout,
             Calls calls,
@@ -101,6 +103,7 @@ final class PartitionQueue {
             Owner owner) {
         this.topic = topic;
         this.partition = partition;
+        this.awaited = awaited;
         this.settings = settings;
         this.linger = Collections.min(
                 List.of(settings.linger(), settings.deliveryTimeout().dividedBy(2)));
@@ -396,17 +399,31 @@ final class PartitionQueue {
                         true,
                         attemptTimeout,
                         timeout)),
-                reply -> ended(() -> window.acknowledged(sending, reply)),
+                reply -> {
+                    awaited.written();
+                    ended(() -> window.acknowledged(sending, reply));
+                },
                 failure -> {
                     if (failure.reason() == FailureReason.COMPRESSION_NOT_ALLOWED) {
                         // With what instead, the next attempt has to know.
                         var unused = calls.metadata()
                                 .refresh(topic)
                                 .whenComplete((known, thrown) -> ended(() -> window.failed(sending, failure)));
+                    } else if (awaited.isToCome(failure)) {
+                        var unused = awaited.pause().thenRun(() -> sendAgain(sending, failure));
                     } else {
                         ended(() -> window.failed(sending, failure));
                     }
                 });
+    }
+
+    private void sendAgain(Sending sending, MillraceException failure) {
+        Duration remaining = remaining(sending.batch);
+        if (owner.isAbandoned() || remaining.isNegative() || remaining.isZero()) {
+            ended(() -> window.failed(sending, failure));
+        } else {
+            exchange(sending, remaining);
+        }
     }
 
     private void ended(Runnable outcome) {

@@ -72,11 +72,10 @@ public final class Producer implements AutoCloseable {
 
     /**
      * Takes a record to be written. Waits, for as long as the settings allow, while the buffer is full, and the first time for
-     * a topic's metadata; otherwise returns at once. It does not wait for a topic to be created: such a record fails with UNKNOWN_TOPIC,
-     * and those that are sent when it exists are written.
+     * a topic's metadata; otherwise returns at once. A topic that does not exist yet is waited for, see {@link ProducerSettings#blockMax}.
      *
      * @return the record's place, once it is acknowledged; or a {@link MillraceException}: BUFFER_FULL, CLOSED,
-     *     INVALID_TOPIC_NAME and INTERRUPTED, when the record was not taken, or what the last attempt to write it ended with
+     *     INVALID_TOPIC_NAME, UNKNOWN_TOPIC and INTERRUPTED, when the record was not taken, or what the last attempt to write it ended with
      */
     public CompletableFuture<RecordPosition> send(ProducerRecord record) {
         SendFuture outcome = new SendFuture();
@@ -296,13 +295,18 @@ public final class Producer implements AutoCloseable {
         if (problem.isPresent()) {
             throw new MillraceException(FailureReason.INVALID_TOPIC_NAME, problem.get(), Map.of("topic", topic));
         }
-        return topics.computeIfAbsent(
-                topic,
-                name -> new TopicQueues(
-                        partition -> new PartitionQueue(
-                                name, partition, settings, clientSettings.attemptTimeout(), calls, timers, counters),
-                        random.nextInt(),
-                        settings.batchBytesMax()));
+        return topics.computeIfAbsent(topic, this::newQueues);
+    }
+
+    private TopicQueues newQueues(String topic) {
+        AwaitedTopic awaited =
+                new AwaitedTopic(topic, settings.blockMax(), clientSettings.retryPolicy(), timers, random);
+        return new TopicQueues(
+                awaited,
+                partition -> new PartitionQueue(
+                        topic, partition, awaited, settings, clientSettings.attemptTimeout(), calls, timers, counters),
+                random.nextInt(),
+                settings.batchBytesMax());
     }
 
     private int partitionOf(ProducerRecord record, TopicQueues queues, long bytes, @Nullable Gathered gathered)
@@ -316,7 +320,7 @@ public final class Producer implements AutoCloseable {
         if (gathered != null && !topic.isDone()) {
             gathered.append();
         }
-        int partitions = partitionsOf(record.topic(), topic);
+        int partitions = partitionsOf(record.topic(), topic, queues.awaited());
         PartitionChooser chooser = settings.hooks().chooser();
         return chooser == null
                 ? queues.choosePartition(record.key(), bytes, partitions)
@@ -324,8 +328,10 @@ public final class Producer implements AutoCloseable {
     }
 
     /** A question has the time of any call, and others may have asked it before: who may wait for longer asks again. */
-    private int partitionsOf(String name, CompletableFuture<ClusterView.TopicView> asked) throws InterruptedException {
+    private int partitionsOf(String name, CompletableFuture<ClusterView.TopicView> asked, AwaitedTopic awaited)
+            throws InterruptedException {
         CompletableFuture<ClusterView.TopicView> topic = asked;
+        MillraceException missing = null;
         long sinceNanos = timers.nanoTime();
         while (true) {
             Duration left = settings.blockMax().minusNanos(timers.nanoTime() - sinceNanos);
@@ -335,12 +341,18 @@ public final class Producer implements AutoCloseable {
                         .size();
             } catch (ExecutionException e) {
                 MillraceException failure = Futures.failure(e);
-                if (!failure.isRetriable() || left.isNegative() || closed) {
+                missing = awaited.isToCome(failure) ? failure : null;
+                if ((missing == null && !failure.isRetriable()) || left.isNegative() || closed) {
                     throw failure;
                 }
                 calls.checkThatThereIsACluster(sinceNanos);
-                topic = calls.metadata().topic(name);
+                topic = missing == null
+                        ? calls.metadata().topic(name)
+                        : awaited.pause().thenCompose(over -> calls.metadata().topic(name));
             } catch (TimeoutException e) {
+                if (missing != null) {
+                    throw missing;
+                }
                 throw new MillraceException(
                         FailureReason.CONNECTION_FAILED,
                         "no broker has told the partitions of '" + name + "' in "

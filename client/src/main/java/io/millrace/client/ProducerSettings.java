@@ -14,7 +14,9 @@ import java.util.function.Consumer;
  *     large batches under load. Never more than half of {@code deliveryTimeout}, whatever this says
  * @param bufferBytesMax what all records that are not acknowledged yet may take, in bytes
  * @param blockMax how long a send waits for room in the buffer (then BUFFER_FULL), or for the topic's metadata (then CONNECTION_FAILED). With 0
- *     it never waits: records that name no partition fail until the metadata is there, which the first of them asks for
+ *     it never waits: records that name no partition fail until the metadata is there, which the first of them asks for. Also how long a topic that does
+ *     not exist yet is waited for (then UNKNOWN_TOPIC), as with Kafka's {@code max.block.ms}, but counted from the first send to it and not for each; a record that
+ *     names its partition waits for that in the buffer
  * @param deliveryTimeout from when the first record of a batch was taken until the batch fails, whatever is tried in between. One that
  *     has to be numbered or split anew waits for those that are on their way behind it, for as long again at most
  * @param compression of each batch; its size limits are those before compression

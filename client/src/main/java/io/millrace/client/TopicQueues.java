@@ -15,6 +15,7 @@ final class TopicQueues {
     private static final int DIFFERENCES_BYTES = 3;
 
     private final ConcurrentMap<Integer, PartitionQueue> queues = new ConcurrentHashMap<>();
+    private final AwaitedTopic awaited;
     private final IntFunction<PartitionQueue> factory;
     private final long batchBytesMax;
     /** Modulo their number, the partition that gets records without keys. */
@@ -28,10 +29,15 @@ final class TopicQueues {
      * @param firstTurn any number: so that not every producer begins with partition 0
      * @param batchBytesMax when a batch without keys would pass it, the next partition has its turn
      */
-    TopicQueues(IntFunction<PartitionQueue> factory, int firstTurn, long batchBytesMax) {
+    TopicQueues(AwaitedTopic awaited, IntFunction<PartitionQueue> factory, int firstTurn, long batchBytesMax) {
+        this.awaited = awaited;
         this.factory = factory;
         this.currentTurn = firstTurn & 0xffff;
         this.batchBytesMax = batchBytesMax;
+    }
+
+    AwaitedTopic awaited() {
+        return awaited;
     }
 
     PartitionQueue queue(int partition) {

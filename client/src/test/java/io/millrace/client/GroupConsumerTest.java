@@ -9,6 +9,7 @@ import io.millrace.protocol.v1.FetchOffsetsRequest;
 import io.millrace.protocol.v1.TopicPartitions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -305,6 +306,53 @@ class GroupConsumerTest {
         assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
     }
 
+    /** A consumer with automatic commits, and its one poll of ten records. */
+    private record Polled(Consumer consumer, List<ConsumerRecord> records) {}
+
+    private Polled pollTen() {
+        cluster.createTopic("orders", 1);
+        try (Producer producer = fixture.client.producer()) {
+            producer.sendBatch(Collections.nCopies(10, ProducerRecord.of("orders", null, Bytes.utf8("v"))))
+                    .join();
+        }
+        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        consumer.subscribe(List.of("orders"));
+        List<ConsumerRecord> records = consumer.poll(PATIENCE);
+        assertThat(records.size()).isEqualTo(10);
+        return new Polled(consumer, records);
+    }
+
+    @Test
+    void whoIsClosedCommitsWhatWasPolledLast() {
+        pollTen().consumer().close();
+        assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
+    }
+
+    @Test
+    void whoIsClosedBecauseARecordHasFailedCommitsThoseBeforeIt() {
+        Polled polled = pollTen();
+        assertThatThrownBy(() -> {
+                    try (Consumer consumer = polled.consumer()) {
+                        assertThat(consumer.assignment()).hasSize(1);
+                        for (ConsumerRecord record : polled.records()) {
+                            if (record.offset() == 4) {
+                                throw new IllegalStateException("of the application");
+                            }
+                        }
+                    }
+                })
+                .hasMessage("of the application");
+        assertThat(cluster.groups().committed()).containsExactly("orders-0@4");
+    }
+
+    @Test
+    void whoGoesBackAndIsClosedCommitsThatPlace() {
+        Polled polled = pollTen();
+        polled.consumer().seek(new TopicPartition("orders", 0), 3);
+        polled.consumer().close();
+        assertThat(cluster.groups().committed()).containsExactly("orders-0@3");
+    }
+
     @Test
     void whatWasPolledBeforeWorkersBeginIsHandled() {
         cluster.createTopic("orders", 1);
@@ -491,7 +539,7 @@ class GroupConsumerTest {
         Consumer first = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
         first.subscribe(List.of("orders"), listener("first"));
         pollUntil(() -> records.size() == 20, records, first);
-        fixture.timers.hold(); // no time passes between two polls
+        fixture.timers.hold(); // nor is the commit tried again
         cluster.groups().loseLeaders(1);
         assertThat(first.poll(Duration.ZERO)).isEmpty();
         Consumer second = consumer(MANUAL);
@@ -515,7 +563,7 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 21, records, first, second);
         assertThat(second.assignment()).isEmpty();
         fixture.timers.release();
-        pollUntil(() -> records.size() == 22, records, first, second);
+        pollUntil(() -> records.size() == 22, records, second); // the first does not have to come back for it
         assertThat(records).doesNotHaveDuplicates();
     }
 

@@ -47,6 +47,23 @@ class GroupMembershipTest {
     }
 
     @Test
+    void whatIsRevokedIsTheApplicationsNoMoreButStillTheMembers() {
+        member.answered(1, Set.of(A, B));
+        member.begin(A);
+        member.begin(B);
+        member.answered(2, Set.of(A));
+        assertThat(member.revoke(member.toLetGo())).containsExactly(B);
+        assertThat(member.toLetGo()).isEmpty();
+        assertThat(member.held()).containsExactly(A);
+        assertThat(member.owned()).containsExactlyInAnyOrder(A, B);
+        member.letGo(Set.of(B));
+        assertThat(member.revoke(Set.of(B))).isEmpty();
+        member.answered(3, Set.of(A, B));
+        member.begin(B);
+        assertThat(member.held()).containsExactlyInAnyOrder(A, B);
+    }
+
+    @Test
     void anAnswerThatWasOvertakenIsNoNews() {
         member.answered(3, Set.of(A));
         assertThat(member.answered(2, Set.of(B))).isFalse();

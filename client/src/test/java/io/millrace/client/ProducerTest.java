@@ -2,6 +2,7 @@ package io.millrace.client;
 
 import static io.millrace.client.ClientFixture.failureOf;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.grpc.Status;
@@ -596,25 +597,83 @@ class ProducerTest {
         slow.join();
     }
 
-    @Test
-    void anUnknownTopicIsBelievedOnlyAfterSeveralAnswers() {
-        MillraceException failure = failureOf(fixture.client.producer().send(value("missing", "x")));
+    /** A record that names its partition waits in the buffer; another in {@code send}. */
+    private static ProducerRecord late(String value, boolean namesPartition) {
+        return namesPartition ? value("late", value).toPartition(0) : value("late", value);
+    }
 
-        assertThat(failure.reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
-        assertThat(cluster.metadataLog()).hasSize(3);
-        assertThat(cluster.metadataLog().stream().map(line -> line.charAt(0)).distinct())
-                .hasSizeGreaterThan(1);
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aTopicThatIsCreatedLateGetsWhatWasSentBefore(boolean namesPartition) {
+        Producer producer = fixture.client.producer(
+                ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(FOR_EVER));
+        CompletableFuture<RecordPosition> last = CompletableFuture.supplyAsync(() -> {
+            var unused = producer.send(late("a", namesPartition));
+            return producer.sendSync(late("b", namesPartition));
+        });
+        while (fixture.timers.nanoTime() < Duration.ofSeconds(5).toNanos()) {
+            assertThat(last).isNotDone();
+        }
+        cluster.createTopic("late", 1);
+        assertThat(last.join().offset()).isEqualTo(1);
+        assertThat(cluster.values("late", 0)).containsExactly("a", "b");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aTopicThatDoesNotComeIsWaitedForOnceAndNotForEachRecord(boolean namesPartition) {
+        Duration patience = Duration.ofSeconds(20);
+        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withBlockMax(patience));
+        for (String value : List.of("a", "b", "c")) {
+            MillraceException failure = failureOf(producer.send(late(value, namesPartition)));
+            assertThat(failure.reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
+            assertThat(failure.isOutcomeUnknown()).isFalse();
+        }
+        assertThat(Duration.ofNanos(fixture.timers.nanoTime())).isBetween(patience, patience.plusSeconds(5));
+        cluster.createTopic("late", 1);
+        producer.sendSync(late("d", namesPartition));
+        assertThat(cluster.values("late", 0)).containsExactly("d");
     }
 
     @Test
-    void aTopicThatIsCreatedLateIsWrittenToFromThenOn() {
-        Producer producer = fixture.client.producer();
-        assertThat(failureOf(producer.send(value("late", "a"))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
-        assertThat(failureOf(producer.send(value("late", "b").toPartition(0))).isOutcomeUnknown())
-                .isFalse();
+    void aSendThatWaitsForItsTopicEndsWithTheClient() {
+        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withBlockMax(FOR_EVER));
+        CompletableFuture<RecordPosition> sent =
+                CompletableFuture.supplyAsync(() -> producer.sendSync(late("a", false)));
+        while (fixture.timers.nanoTime() < Duration.ofSeconds(5).toNanos()) {
+            assertThat(sent).isNotDone();
+        }
+        fixture.timers.hold();
+        fixture.client.close();
+        assertThat(failureOf(sent).reason()).isIn(FailureReason.CLOSED, FailureReason.UNKNOWN_TOPIC);
+    }
+
+    @Test
+    void aRecordWaitsForItsTopicNoLongerThanForItsDelivery() {
+        Producer producer = fixture.client.producer(
+                ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(Duration.ofSeconds(10)));
+        assertThat(failureOf(producer.send(late("a", true))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aTopicThatWasWrittenToAndIsGoneIsNotWaitedFor(boolean namesPartition) {
         cluster.createTopic("late", 1);
-        producer.sendSync(value("late", "c"));
-        assertThat(cluster.values("late", 0)).containsExactly("c");
+        Producer producer = fixture.client.producer();
+        producer.sendSync(late("a", namesPartition));
+        fixture.client.admin().deleteTopic("late");
+        assertThat(failureOf(producer.send(late("b", namesPartition))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
+        assertThat(Duration.ofNanos(fixture.timers.nanoTime())).isLessThan(Duration.ofSeconds(5));
+    }
+
+    @Test
+    void anUnknownTopicIsBelievedOnlyAfterSeveralAnswers() {
+        assertThatThrownBy(() -> fixture.client.partitions("missing"))
+                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.reason())
+                        .isEqualTo(FailureReason.UNKNOWN_TOPIC));
+        assertThat(cluster.metadataLog()).hasSize(3);
+        assertThat(cluster.metadataLog().stream().map(line -> line.charAt(0)).distinct())
+                .hasSizeGreaterThan(1);
     }
 
     @ParameterizedTest

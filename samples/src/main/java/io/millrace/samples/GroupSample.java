@@ -47,7 +47,6 @@ public final class GroupSample {
                     byFirst += first.poll(Duration.ofMillis(100)).size();
                     bySecond += second.poll(Duration.ofMillis(100)).size();
                 }
-                second.poll(Duration.ZERO); // what was polled before is handled now, and committed when it leaves
                 System.out.println("first handled " + byFirst + ", second " + bySecond);
                 Sample.require(byFirst > 0 && bySecond > 0, "both had something to do");
             }

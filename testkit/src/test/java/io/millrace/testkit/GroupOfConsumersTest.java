@@ -56,7 +56,6 @@ class GroupOfConsumersTest {
                         hasPartitions.countDown();
                     }
                 }
-                consumer.commitSync(); // closing does not know whether what was polled last is handled
             }
         }
     }

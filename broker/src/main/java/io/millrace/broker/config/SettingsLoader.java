@@ -37,7 +37,7 @@ public final class SettingsLoader {
     static final String ORIGIN_COMMAND_LINE = "-D";
     /** Variables of that prefix that are no settings: those of the launcher ({@code bin/millrace}) and of the client. */
     private static final Pattern NOT_A_SETTING =
-            Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*)");
+            Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*)");
 
     private final List<String> problems = new ArrayList<>();
     private final Config reference = ConfigFactory.defaultReference();

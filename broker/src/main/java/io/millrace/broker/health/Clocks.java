@@ -56,7 +56,7 @@ public final class Clocks {
      */
     public long agreedMillis() {
         long monotonic = monotonicMillis();
-        return monotonic + heard.median().closestTo(wallMillis() - monotonic);
+        return monotonic + agreedAhead(heard.median(), monotonic);
     }
 
     /**
@@ -72,7 +72,7 @@ public final class Clocks {
             return 0;
         }
         long monotonic = monotonicMillis();
-        return monotonic + Math.min(now.median().closestTo(wallMillis() - monotonic), now.leastAheadMillis());
+        return monotonic + Math.min(agreedAhead(now.median(), monotonic), now.leastAheadMillis());
     }
 
     /**
@@ -109,8 +109,13 @@ public final class Clocks {
                 all.isEmpty() ? Long.MAX_VALUE : sorted(all.values(), Reading::aheadMillisMax)[middle]);
         long monotonic = monotonicMillis();
         agreedLately.headMap(monotonic - LATELY.toMillis()).clear();
-        agreedLately.merge(monotonic, median.closestTo(wallMillis() - monotonic), Math::min);
+        agreedLately.merge(monotonic, agreedAhead(median, monotonic), Math::min);
         heard = new Heard(Map.copyOf(all), median, Collections.min(agreedLately.values()));
+    }
+
+    /** How far the agreed time is ahead of the monotonic clock, which has just said this. */
+    private long agreedAhead(Reading median, long monotonic) {
+        return median.closestTo(wallMillis() - monotonic);
     }
 
     private static long[] sorted(Collection<Reading> readings, ToLongFunction<Reading> bound) {

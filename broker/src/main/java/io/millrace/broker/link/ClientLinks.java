@@ -5,10 +5,10 @@ import io.millrace.broker.data.RefusedException;
 import io.millrace.partition.dispatch.LentThread;
 import io.millrace.protocol.link.Acceptor;
 import io.millrace.protocol.link.ChannelLoop;
+import io.millrace.protocol.link.LinkChannel;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.StandardSocketOptions;
 import java.nio.channels.SocketChannel;
 import java.util.Set;
 import java.util.UUID;
@@ -78,7 +78,7 @@ public final class ClientLinks implements Closeable {
 
     private void letIn(SocketChannel caller, LinkService service, Executor executor, int requestsMax)
             throws IOException {
-        caller.setOption(StandardSocketOptions.SO_KEEPALIVE, true);
+        LinkChannel.keepAlive(caller);
         links.add(new ClientLink(caller, loop, service, executor, requestsMax, identity, this::ended));
     }
 

@@ -235,7 +235,15 @@ class SettingsLoaderTest {
     void unknownVariablesOfOursAreRefusedAndOthersIgnored() {
         assertThat(problems(
                         Optional.empty(),
-                        Map.of("MILLRACE_BROKERID", "1", "PATH", "/bin", "MILLRACE_HOME", "/opt"),
+                        Map.of(
+                                "MILLRACE_BROKERID",
+                                "1",
+                                "PATH",
+                                "/bin",
+                                "MILLRACE_HOME",
+                                "/opt",
+                                "MILLRACE_CLASSPATH",
+                                "own.jar"),
                         Map.of()))
                 .singleElement()
                 .asString()

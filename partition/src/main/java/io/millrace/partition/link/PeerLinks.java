@@ -7,7 +7,6 @@ import io.millrace.protocol.link.LinkChannel;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.SocketChannel;
@@ -274,7 +273,7 @@ public final class PeerLinks implements Links, Closeable {
     }
 
     private void letIn(SocketChannel caller) throws IOException {
-        caller.setOption(StandardSocketOptions.SO_KEEPALIVE, true); // or that of a machine that is lost would stay open
+        LinkChannel.keepAlive(caller);
         InboundLink link = new InboundLink(caller, loop.incoming(), settings.frameBytesMax(), new Reception());
         loop.register(caller, SelectionKey.OP_READ, link);
         strangers.put(link, nowMillis());
