@@ -161,6 +161,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private final LeaderView leaders = new LeaderView();
     private final BrokerWatch brokerWatch = new BrokerWatch();
     private final DiskReport diskReport = new DiskReport();
+    private final CacheSpace caches;
     private final Clocks clocks = new Clocks(System::currentTimeMillis, BrokerGuardian::monotonicMillis);
     private final OpenLogs openLogs = new OpenLogs();
     private final LedPartitions led = new LedPartitions();
@@ -197,6 +198,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         super(context);
         this.timers = timers;
         this.settings = settings;
+        this.caches = new CacheSpace(settings.cache());
         this.dataDirectory = dataDirectory;
         this.links = links;
         this.readiness = readiness;
@@ -375,6 +377,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 liveness::isAlive,
                 gateway,
                 answers::bytes,
+                caches::sizeBytes,
                 openLogs,
                 settings.diskReserve(),
                 diskReport,
@@ -652,7 +655,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 led,
                 settings.raft(),
                 settings.log(),
-                new CacheSpace(settings.cache()),
+                caches,
                 replicas,
                 links.peers(),
                 brokerWatch,

@@ -71,6 +71,7 @@ class MetricsTest extends WithOneBroker {
         assertThat(value(after, "millrace_fetch_records_total", "topic", topic)).isEqualTo(3);
         assertThat(value(after, "millrace_fetch_bytes_total", "topic", topic)).isGreaterThan(50);
         assertThat(value(after, "millrace_log_bytes", "topic", topic)).isGreaterThan(100);
+        assertThat(value(after, "millrace_log_cache_bytes")).isGreaterThan(100);
         assertThat(value(after, "millrace_request_errors_total", "reason", "UNKNOWN_TOPIC"))
                 .isPositive();
         for (String more : List.of(

@@ -41,6 +41,7 @@ public final class BrokerGauges {
             IntPredicate alive,
             PartitionGateway gateway,
             LongSupplier answerBytes,
+            LongSupplier cacheBytes,
             OpenLogs logs,
             DiskReserve diskReserve,
             DiskReport disk,
@@ -77,6 +78,10 @@ public final class BrokerGauges {
                 "millrace.answers.bytes",
                 "Bytes of answers to fetches, from before their records are read until clients have taken them.",
                 () -> sources.answerBytes().getAsLong());
+        gauge(
+                "millrace.log.cache.bytes",
+                "Bytes of recent entries that replicas here keep in memory, for followers and for consumers at the end of the log.",
+                () -> sources.cacheBytes().getAsLong());
         cluster();
         disk();
         health();
