@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,11 +39,17 @@ final class AwaitedTopic {
         written = true;
     }
 
-    /** Whether this failure only says that it is not there yet. */
-    boolean isToCome(MillraceException failure) {
+    /**
+     * For one send or batch, when it begins: which of its failures only say that the topic is not there yet. That others are acknowledged meanwhile changes
+     * nothing, since the broker that it asks may be behind.
+     */
+    Predicate<MillraceException> notYet() {
+        return written ? failure -> false : this::isToCome;
+    }
+
+    private boolean isToCome(MillraceException failure) {
         return failure.reason() == FailureReason.UNKNOWN_TOPIC
                 && !failure.isOutcomeUnknown()
-                && !written
                 && timers.nanoTime() - sinceNanos < patience.toNanos();
     }
 

@@ -666,16 +666,17 @@ public final class Consumer implements AutoCloseable {
 
     /** By who holds {@link #reading}. */
     private void leave() {
+        if (group == null) {
+            return;
+        }
         PolledRecords last = polled;
-        if (last != null) {
+        if (last != null && group.commitsByItself()) {
             synchronized (handled) {
                 allPolledIsHandled();
                 last.firstUnhandled().forEach(handled::leftAt);
             }
         }
-        if (group != null) {
-            group.leave(assignment());
-        }
+        group.leave(assignment());
     }
 
     private void reached(PartitionFeed feed) {
@@ -718,9 +719,9 @@ public final class Consumer implements AutoCloseable {
      * that others get the partitions at once. A {@link #poll} that waits fails with CLOSED; {@link #forEach} returns, when what its workers have is handled,
      * and this waits for it.
      *
-     * <p>What was polled last counts as handled, as it would with the next poll. But where a loop over it was left early, by an exception or by {@code
-     * break}, only the records before that place do; and if another thread closes than the one that polled, only those that a loop has passed. Who
-     * collects records first, and may fail when he works on them afterwards, should commit by hand (decision 034).
+     * <p>With automatic commits, what was polled last counts as handled, as it would with the next poll. But where a loop over it was left early, by an
+     * exception or by {@code break}, only the records before that place do, and none where that cannot be told (decision 034). Who collects records first, and
+     * may fail when he works on them afterwards, should commit by hand: then the last poll does not count.
      *
      * @throws IllegalStateException if a handler calls it: it should call {@link #wakeup}
      */

@@ -265,6 +265,10 @@ final class GroupReading {
 
     // --------------------------------------------------------------------------------------------------------- commits
 
+    boolean commitsByItself() {
+        return !autoCommit.isZero();
+    }
+
     /** From one automatic commit to the next. */
     long commitNanos() {
         return autoCommit.isZero() ? FOR_EVER_NANOS : autoCommit.toNanos();

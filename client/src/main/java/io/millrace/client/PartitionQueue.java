@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -372,13 +373,13 @@ final class PartitionQueue {
     private void send(Sending sending, Duration timeout) {
         sender = Thread.currentThread();
         try {
-            exchange(sending, timeout);
+            exchange(sending, timeout, awaited.notYet());
         } finally {
             sender = null;
         }
     }
 
-    private void exchange(Sending sending, Duration timeout) {
+    private void exchange(Sending sending, Duration timeout, Predicate<MillraceException> notYet) {
         Bytes bytes;
         try {
             bytes = sending.batch.encoded();
@@ -409,20 +410,20 @@ final class PartitionQueue {
                         var unused = calls.metadata()
                                 .refresh(topic)
                                 .whenComplete((known, thrown) -> ended(() -> window.failed(sending, failure)));
-                    } else if (awaited.isToCome(failure)) {
-                        var unused = awaited.pause().thenRun(() -> sendAgain(sending, failure));
+                    } else if (notYet.test(failure)) {
+                        var unused = awaited.pause().thenRun(() -> sendAgain(sending, failure, notYet));
                     } else {
                         ended(() -> window.failed(sending, failure));
                     }
                 });
     }
 
-    private void sendAgain(Sending sending, MillraceException failure) {
+    private void sendAgain(Sending sending, MillraceException failure, Predicate<MillraceException> notYet) {
         Duration remaining = remaining(sending.batch);
         if (owner.isAbandoned() || remaining.isNegative() || remaining.isZero()) {
             ended(() -> window.failed(sending, failure));
         } else {
-            exchange(sending, remaining);
+            exchange(sending, remaining, notYet);
         }
     }
 

@@ -7,7 +7,9 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
-import org.jspecify.annotations.Nullable;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.stream.Stream;
 
 /**
  * What a poll gives: a list that notices how far the application has gone through it, so that a consumer that is closed in the middle does not
@@ -17,21 +19,23 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
     private final List<ConsumerRecord> records;
     private final Thread poller = Thread.currentThread();
 
-    /** The first that was left early, or else the last. */
-    private @Nullable Loop loop;
-    /** The index that was asked for last: a loop over indexes does not tell its end. */
-    private int lookedAt;
+    /** Begun, and not come to their end. */
+    private final Queue<Loop> unfinished = new ConcurrentLinkedQueue<>();
+
+    private volatile boolean looped;
+    /** It was used in a way that does not tell how far the work has come. */
+    private volatile boolean unknown;
 
     PolledRecords(List<ConsumerRecord> records) {
         this.records = records;
-        this.lookedAt = records.size();
     }
 
     /** Of each partition with records that do not count as handled, if this thread stops reading now, the offset of the first. */
     Map<TopicPartition, Long> firstUnhandled() {
-        Loop known = loop;
-        int withoutLoop = Thread.currentThread().equals(poller) ? size() : 0;
-        int handled = Math.min(lookedAt, known == null ? withoutLoop : known.passed);
+        int handled = !unknown && (looped || Thread.currentThread().equals(poller)) ? size() : 0;
+        for (Loop loop : unfinished) {
+            handled = Math.min(handled, loop.passed);
+        }
         Map<TopicPartition, Long> first = new HashMap<>();
         records.subList(handled, size()).forEach(record -> first.putIfAbsent(record.partition(), record.offset()));
         return first;
@@ -44,9 +48,8 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
 
     @Override
     public ConsumerRecord get(int index) {
-        ConsumerRecord record = records.get(index);
-        lookedAt = index;
-        return record;
+        unknown = true;
+        return records.get(index);
     }
 
     /** A copy is no loop. */
@@ -63,22 +66,32 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
 
     @Override
     public Iterator<ConsumerRecord> iterator() {
-        Loop next = new Loop();
-        if (loop == null || loop.passed == size()) {
-            loop = next;
-        }
-        return next;
+        Loop loop = new Loop();
+        unfinished.add(loop);
+        looped = true;
+        return loop;
+    }
+
+    /** Its records are taken out before they are handled. */
+    @Override
+    public Stream<ConsumerRecord> parallelStream() {
+        unknown = true;
+        return records.parallelStream();
     }
 
     private final class Loop implements Iterator<ConsumerRecord> {
         private int given;
-        /** A record is done when the loop asks whether there is another. */
+        /** A record is done when the loop asks whether there is another. Other threads may see less. */
         int passed;
 
         @Override
         public boolean hasNext() {
             passed = given;
-            return given < size();
+            if (given < size()) {
+                return true;
+            }
+            unfinished.remove(this);
+            return false;
         }
 
         @Override

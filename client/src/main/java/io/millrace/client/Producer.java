@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -331,6 +332,7 @@ public final class Producer implements AutoCloseable {
     private int partitionsOf(String name, CompletableFuture<ClusterView.TopicView> asked, AwaitedTopic awaited)
             throws InterruptedException {
         CompletableFuture<ClusterView.TopicView> topic = asked;
+        Predicate<MillraceException> notYet = awaited.notYet();
         MillraceException missing = null;
         long sinceNanos = timers.nanoTime();
         while (true) {
@@ -341,7 +343,7 @@ public final class Producer implements AutoCloseable {
                         .size();
             } catch (ExecutionException e) {
                 MillraceException failure = Futures.failure(e);
-                missing = awaited.isToCome(failure) ? failure : null;
+                missing = notYet.test(failure) ? failure : null;
                 if ((missing == null && !failure.isRetriable()) || left.isNegative() || closed) {
                     throw failure;
                 }

@@ -306,17 +306,28 @@ class GroupConsumerTest {
         assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
     }
 
-    /** A consumer with automatic commits, and its one poll of ten records. */
+    /** A consumer, and its one poll of ten records. */
     private record Polled(Consumer consumer, List<ConsumerRecord> records) {}
 
     private Polled pollTen() {
+        return pollTen(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+    }
+
+    private Polled pollTen(GroupSettings group) {
         cluster.createTopic("orders", 1);
         try (Producer producer = fixture.client.producer()) {
             producer.sendBatch(Collections.nCopies(10, ProducerRecord.of("orders", null, Bytes.utf8("v"))))
                     .join();
         }
-        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
-        consumer.subscribe(List.of("orders"));
+        Consumer consumer = consumer(group);
+        consumer.subscribe(List.of("orders"), new RebalanceListener() {
+            @Override
+            public void onRevoked(Set<TopicPartition> partitions) {
+                if (group.autoCommit().isZero()) {
+                    consumer.commitSync();
+                }
+            }
+        });
         List<ConsumerRecord> records = consumer.poll(PATIENCE);
         assertThat(records.size()).isEqualTo(10);
         return new Polled(consumer, records);
@@ -343,6 +354,13 @@ class GroupConsumerTest {
                 })
                 .hasMessage("of the application");
         assertThat(cluster.groups().committed()).containsExactly("orders-0@4");
+    }
+
+    /** It may be closed because the work on all of them has failed. */
+    @Test
+    void whoCommitsByHandWhenItIsRevokedDoesNotCommitTheLastPollAtItsClose() {
+        pollTen(MANUAL).consumer().close();
+        assertThat(cluster.groups().committed()).isSubsetOf("orders-0@0");
     }
 
     @Test

@@ -74,9 +74,23 @@ class PolledRecordsTest {
     }
 
     @Test
-    void aLoopOverIndexesMayHaveFailedAtTheLastThatItAskedFor() {
-        assertThat(polled.get(2).offset()).isEqualTo(20);
-        assertThat(polled.firstUnhandled()).isEqualTo(Map.of(B, 20L));
+    void aSearchDoesNotHideALoopThatFailsBeforeWhatWasFound() {
+        assertThat(polled.stream().anyMatch(record -> record.offset() == 21)).isTrue();
+        loopUntil(11);
+        assertThat(polled.firstUnhandled()).isEqualTo(Map.of(A, 11L, B, 20L));
+    }
+
+    @Test
+    void indexesDoNotTellWhatIsHandled() {
+        assertThat(polled.get(3).offset()).isEqualTo(21);
+        assertThat(polled.firstUnhandled()).isEqualTo(Map.of(A, 10L, B, 20L));
+    }
+
+    @Test
+    void norDoesAParallelStream() {
+        assertThat(polled.parallelStream().mapToLong(ConsumerRecord::offset).sum())
+                .isEqualTo(62);
+        assertThat(polled.firstUnhandled()).isEqualTo(Map.of(A, 10L, B, 20L));
     }
 
     @Test
