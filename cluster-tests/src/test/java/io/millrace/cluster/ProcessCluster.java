@@ -37,8 +37,10 @@ public final class ProcessCluster implements AutoCloseable {
     /** How long a condition may take before the test is broken; generous, since machines are shared. */
     static final Duration PATIENCE = Duration.ofMinutes(3);
 
-    private static final int PORT_MIN = 10_240;
-    private static final int PORT_MAX = 32_000;
+    /** Below those of the quickstart, and of embedded clusters: tests of these run meanwhile, and would take the port of a broker that is down. */
+    private static final int PORT_MIN = 2_048;
+
+    private static final int PORT_MAX = 9_000;
 
     /** To any cluster of these tests, of which two may begin at the same time. */
     private static final Set<Integer> PORTS_GIVEN = ConcurrentHashMap.newKeySet();
