@@ -159,7 +159,7 @@ EOF
   cli_command topic
   "${CLI[0]}" "-XX:ArchiveClassesAtExit=$dir/cli.jsa" "${ARCHIVE_LOG[@]}" "${CLI[@]:1}" \
     topic list --bootstrap "127.0.0.1:$(client_port 1)" >/dev/null 2>&1 || true
-  [ ! -f "$dir/cli.jsa" ] || mv "$dir/cli.jsa" "$CLI_ARCHIVE"
+  [ ! -f "$dir/cli.jsa" ] || mv "$dir/cli.jsa" "$CLI_ARCHIVE" || true
   kill -TERM "$pid" 2>/dev/null || true
   while [ "$waited" -lt 150 ] && kill -0 "$pid" 2>/dev/null; do
     sleep 0.2
@@ -168,7 +168,7 @@ EOF
   kill -KILL "$pid" 2>/dev/null || true
   wait "$pid" 2>/dev/null || true
   trap - INT TERM HUP
-  [ ! -f "$dir/broker.jsa" ] || mv "$dir/broker.jsa" "$BROKER_ARCHIVE"
+  [ ! -f "$dir/broker.jsa" ] || mv "$dir/broker.jsa" "$BROKER_ARCHIVE" || true
   rm -rf "$dir"
   broker_command
 }
