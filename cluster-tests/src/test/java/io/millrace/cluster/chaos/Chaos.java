@@ -18,6 +18,9 @@ import java.util.stream.DoubleStream;
 
 /** A cluster of three under load and under faults. */
 final class Chaos implements AutoCloseable {
+    /** That of {@code -XX:+ExitOnOutOfMemoryError}. */
+    private static final int EXIT_OUT_OF_MEMORY = 3;
+
     private static final int BROKERS = 3;
     /** How long after its end a fault may still be the reason for a gap: elections, clients that look for the leader. */
     private static final long AFTERMATH_NANOS = TimeUnit.SECONDS.toNanos(2);
@@ -321,6 +324,9 @@ final class Chaos implements AutoCloseable {
         boolean group = consumers == 0 || members.report(load.sentByPartition());
         if (problems > 0 || !group) {
             System.out.println("VERDICT: BROKEN, in " + problems + " partitions" + (group ? "" : ", and in the group"));
+        } else if (exits.containsKey(EXIT_OUT_OF_MEMORY)) {
+            System.out.println("VERDICT: BROKEN, a broker ran out of memory");
+            return false;
         } else {
             System.out.println("VERDICT: nothing acknowledged was lost, changed or reordered"
                     + (consumers > 0 ? "; all of it was handled, and nothing again that was committed" : ""));

@@ -192,13 +192,12 @@ final class Progress {
     }
 
     /**
-     * A heartbeat probes too, so an answer that was lost does not stop us for good. Only of a snapshot, which may be large,
-     * nothing is sent to who is silent.
+     * A heartbeat probes too, so an answer that was lost does not stop us for good: the answer to this one lets entries go again. Neither they
+     * nor a snapshot are repeated to who is silent, since each copy would wait in memory for a connection that takes nothing.
      */
     void heartbeatSent(long nowMillis, RaftSettings settings) {
         sentAnything(nowMillis);
         lastHeartbeatMillis = nowMillis;
-        probeUnanswered = false;
         snapshotUnanswered = nowMillis - lastHeardMillis > settings.electionTimeoutMillisMin();
     }
 

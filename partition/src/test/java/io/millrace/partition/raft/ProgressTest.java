@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.SplittableRandom;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
+import org.junit.jupiter.api.Test;
 
 /** What a leader believes of a member, under any sequence of answers, late and doubled ones included. */
 class ProgressTest {
@@ -48,6 +49,20 @@ class ProgressTest {
         }
     }
 
+    /** Each heartbeat let a MiB go again to a broker that had just been killed, for each partition: hundreds of them waited in the leader's heap. */
+    @Test
+    void whoIsSilentIsProbedWithEntriesOnce() {
+        Progress progress = new Progress(0, 5, 0);
+        progress.readStarted();
+        progress.readFinished(5, 9, 100);
+        for (int millis = 100; millis <= 1_000; millis += 100) {
+            progress.heartbeatSent(millis, SETTINGS);
+            assertThat(progress.mayRead(40, SETTINGS)).isFalse();
+        }
+        progress.accepted(4);
+        assertThat(progress.mayRead(40, SETTINGS)).isTrue();
+    }
+
     @Property(tries = 300)
     void whateverWasLostAHeartbeatAndItsAnswerGetThingsGoingAgain(@ForAll long seed) {
         SplittableRandom random = new SplittableRandom(seed);
@@ -64,6 +79,8 @@ class ProgressTest {
         progress.heartbeatSent(100, SETTINGS);
         if (progress.nextIndex() > missingFrom) {
             progress.rejected(progress.nextIndex() - 1, missingFrom);
+        } else {
+            progress.accepted(missingFrom - 1);
         }
         assertThat(progress.nextIndex()).isEqualTo(missingFrom);
         assertThat(progress.mayRead(lastIndex, SETTINGS)).isEqualTo(missingFrom <= lastIndex);

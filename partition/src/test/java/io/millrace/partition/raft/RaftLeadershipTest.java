@@ -188,12 +188,13 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void untilAnAnswerComesOneMessageIsSentAndAnotherWithEachHeartbeat() {
+        void untilAnAnswerComesOneMessageIsSentAndThenOnlyHeartbeats() {
             CoreOnBench bench = leader(3, 1);
             Output again = bench.sent(firstRead(2), 2, 0);
             assertThat(maybeAskedFor(again, 2)).isEmpty();
             assertThat(maybeAskedFor(bench.propose(1), 2)).isEmpty();
-            assertThat(askedFor(bench.elapse(100), 2).firstIndex()).isEqualTo(2);
+            assertThat(maybeAskedFor(bench.elapse(100), 2)).isEmpty();
+            assertThat(askedFor(bench.receiveAccepted(2, 1), 2).firstIndex()).isEqualTo(2);
         }
 
         private Output answerRead(CoreOnBench bench, Output output) {

@@ -185,11 +185,12 @@ final class Chaos extends Strikes {
 
     /**
      * In what is forced and vouched for by something that is forced as well: other damage cannot be told from a torn
-     * write. Only while a majority of voters is without harm, or there may be no leader any more.
+     * write. Only while a majority of voters is without harm, or there may be no leader any more. So not where groups
+     * move: a leader cannot know of damage that nobody has found yet, and may make that member one of two voters.
      */
     private boolean flipBit() {
         Member member = anyOf(members());
-        if (!world.membershipChanges.mayHarm(member)) {
+        if (world.scenario.faults().equals(Faults.MOVES) || !world.membershipChanges.mayHarm(member)) {
             return false;
         }
         if (!member.disk.flipBit(random)) {
