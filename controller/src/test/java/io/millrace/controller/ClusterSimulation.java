@@ -177,16 +177,25 @@ public final class ClusterSimulation {
                 REST_MILLIS_MAX,
                 () -> brokers.eventCount() % LOOKS_EVERY_EVENTS == 0 && unrest().isEmpty());
         for (SimulatedGroup group : living()) {
-            long acknowledged = group.acknowledgedCount();
             if (group != metadataGroup) {
-                group.use();
-                brokers.runUntil(
-                        () -> "a record in " + group.name(),
-                        READ_MILLIS_MAX,
-                        () -> group.acknowledgedCount() > acknowledged);
+                writeTo(group);
             }
             brokers.runUntil(() -> "all records of " + group.name(), READ_MILLIS_MAX, group::isReadThrough);
         }
+    }
+
+    /** Once a second, as a client tries again: a leader that is handing over takes nothing. */
+    private void writeTo(SimulatedGroup group) {
+        long acknowledged = group.acknowledgedCount();
+        long[] dueMicros = {0};
+        brokers.runUntil(() -> "a record in " + group.name(), READ_MILLIS_MAX, () -> {
+            boolean isWritten = group.acknowledgedCount() > acknowledged;
+            if (!isWritten && brokers.virtualMicros() >= dueMicros[0]) {
+                dueMicros[0] = brokers.virtualMicros() + 1_000_000;
+                group.use();
+            }
+            return isWritten;
+        });
     }
 
     private List<SimulatedGroup> living() {
