@@ -17,6 +17,7 @@ import io.millrace.partition.raft.Snapshot;
 import io.millrace.protocol.FlushPolicy;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -28,8 +29,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The one writer of a replica's log, on the dispatcher for blocking I/O, or on a thread of links that has time for it.
  *
- * <p>Group commit: a write is followed by a flush that queues up behind whatever was written meanwhile, so that one force
- * serves all of it. Where the {@link FlushPolicy} does not wait for the disk, a flush after records alone is only an answer, and the force
+ * <p>Group commit: entries wait for a flush that queues up behind whatever else has come meanwhile, so that one append and one force
+ * serve all of it. Where the {@link FlushPolicy} does not wait for the disk, a flush after records alone is only an answer, and the force
  * comes later, if it has a time. The first failure is the last word: nothing is written after it.
  */
 final class LogWriter extends AbstractBehavior<LogWriter.Command> {
@@ -140,6 +141,9 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private final ActorRef<Event> listener;
     private final LongConsumer forcedNanos;
     private @Nullable SegmentedLog log;
+    /** Not in the log yet: they go there with the next flush, or before any other change. */
+    private final List<Entry> gathered = new ArrayList<>();
+
     private boolean flushScheduled;
     /** Something was written that does not count before it is on disk. */
     private boolean mustForce;
@@ -212,14 +216,15 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private Behavior<Command> onWrite(Write write) {
-        return change(write.epoch(), open -> {
-            if (write.truncateFrom().isPresent()) {
-                open.truncateFrom(write.truncateFrom().getAsLong());
-            }
-            open.append(write.entries());
-            // What is cut is gone from the disk when the cut returns.
+        // What is cut is gone from the disk when the cut returns.
+        write.truncateFrom().ifPresent(index -> change(write.epoch(), open -> open.truncateFrom(index)));
+        if (log != null) {
+            gathered.addAll(write.entries());
             mustForce |= write.entries().stream().anyMatch(entry -> !LIKE_RECORDS.contains(entry.type()));
-        });
+            epoch = write.epoch();
+            scheduleFlush();
+        }
+        return this;
     }
 
     private Behavior<Command> onReset(Reset reset) {
@@ -237,19 +242,32 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private Behavior<Command> change(long newEpoch, Change change) {
+        appendGathered();
+        attempt(change);
+        if (log != null) {
+            epoch = newEpoch;
+            scheduleFlush();
+        }
+        return this;
+    }
+
+    private void appendGathered() {
+        if (!gathered.isEmpty()) {
+            attempt(open -> open.append(gathered));
+            gathered.clear();
+        }
+    }
+
+    private void attempt(Change change) {
         SegmentedLog open = log;
         if (open == null) {
-            return this; // failed; already told
+            return; // failed; already told
         }
         try {
             change.of(open);
-            epoch = newEpoch;
         } catch (IOException | RuntimeException e) {
             fail("cannot write to the log", e);
-            return this;
         }
-        scheduleFlush();
-        return this;
     }
 
     private void scheduleFlush() {
@@ -268,6 +286,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
 
     private Behavior<Command> onFlush() {
         flushScheduled = false;
+        appendGathered();
         SegmentedLog open = log;
         if (open == null) {
             return this;
@@ -291,14 +310,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private Behavior<Command> onMarkDue() {
-        SegmentedLog open = log;
-        if (open != null) {
-            try {
-                open.mark();
-            } catch (IOException | RuntimeException e) {
-                fail("cannot write to the log", e);
-            }
-        }
+        attempt(SegmentedLog::mark);
         return this;
     }
 

@@ -19,6 +19,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +35,8 @@ class LogWriterTest {
     private final SimulatedStorage storage = new SimulatedStorage();
     private final TestProbe<LogWriter.Event> listener = KIT.createTestProbe();
     private long lastIndex;
+    /** Until it is complete, the writer is busy with opening its log. */
+    private CompletableFuture<Boolean> opening = CompletableFuture.completedFuture(true);
 
     @AfterAll
     static void stopSystem() {
@@ -74,6 +78,55 @@ class LogWriterTest {
         var writer = writer(FlushPolicy.COMMIT);
         assertThat(forcesFor(writer, EntryType.DATA)).isOne();
         assertThat(forcesFor(writer, EntryType.DATA)).isOne();
+    }
+
+    /** All of these wait for a writer that was busy. */
+    private void tellAtOnce(LogWriter.Command... commands) {
+        opening = new CompletableFuture<>();
+        var writer = KIT.spawn(LogWriter.create(new Place(), FlushPolicy.COMMIT, listener.getRef(), nanos -> {}));
+        writer.tell(LogWriter.Begin.INSTANCE);
+        List.of(commands).forEach(writer::tell);
+        opening.complete(true);
+        listener.expectMessageClass(LogWriter.Absent.class);
+        listener.expectMessageClass(LogWriter.Opened.class);
+    }
+
+    private static LogWriter.Write write(long epoch, OptionalLong cutFrom, long index) {
+        return new LogWriter.Write(epoch, cutFrom, List.of(new Entry(index, epoch, EntryType.DATA, Payload.EMPTY)));
+    }
+
+    @Test
+    void entriesThatHaveWaitedAreWrittenTogether() {
+        int count = 100;
+        tellAtOnce(LongStream.rangeClosed(1, count)
+                .mapToObj(index -> write(1, OptionalLong.empty(), index))
+                .toArray(LogWriter.Command[]::new));
+        listener.expectMessage(new LogWriter.Durable(1, new LogPosition(count, 1)));
+        assertThat(storage.writes()).as("header, entries, zeros ahead, mark").isLessThanOrEqualTo(4);
+    }
+
+    @Test
+    void aCutTakesAwayEntriesThatHaveWaitedBeforeIt() throws IOException {
+        tellAtOnce(
+                write(1, OptionalLong.empty(), 1),
+                write(1, OptionalLong.empty(), 2),
+                write(1, OptionalLong.empty(), 3),
+                write(2, OptionalLong.of(2), 2));
+        listener.expectMessage(new LogWriter.Durable(2, new LogPosition(2, 2)));
+        assertThat(SegmentedLog.open(storage.copy(), LogSettings.DEFAULT, OffsetReader.withoutOffsets())
+                        .read(1, 3, Integer.MAX_VALUE))
+                .extracting(Entry::position)
+                .containsExactly(new LogPosition(1, 1), new LogPosition(2, 2));
+    }
+
+    @Test
+    void entriesThatCannotBeWrittenAreNeverCalledDurable() {
+        var writer = writer(FlushPolicy.OS);
+        storage.failWriteAfter(0);
+        writer.tell(write(1, OptionalLong.empty(), 1));
+        assertThat(listener.expectMessageClass(LogWriter.Failed.class).problem())
+                .contains("cannot write");
+        listener.expectNoMessage();
     }
 
     @ParameterizedTest
@@ -157,6 +210,7 @@ class LogWriterTest {
     private final class Place implements LogWriter.Place {
         @Override
         public LogWriter.Event open() {
+            opening.join();
             return new LogWriter.Absent(LostDisk.LogFound.NEVER_BEGUN);
         }
 
