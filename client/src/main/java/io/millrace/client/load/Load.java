@@ -136,8 +136,12 @@ public final class Load {
             }
             long dueNanos = due;
             target.send(number, failure -> completed(dueNanos, failure));
-            due = ratePerSecond == 0 ? time.nanos() : start + (number + 1) * 1_000_000_000L / ratePerSecond;
-            time.pauseUntil(due);
+            if (ratePerSecond == 0) {
+                due = time.nanos();
+            } else {
+                due = start + (number + 1) * 1_000_000_000L / ratePerSecond;
+                time.pauseUntil(due);
+            }
         }
         listener.measuringEnds();
         target.flush();
