@@ -15,6 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Which broker leads which partition, as far as the client has heard: from its own questions, of which at most one a topic is
@@ -48,7 +49,7 @@ final class MetadataCache {
 
     /** The topic, at once if it is known; fails with UNKNOWN_TOPIC, or if nobody answers in time. */
     CompletableFuture<TopicView> topic(String name) {
-        TopicView known = view.topics().get(name);
+        TopicView known = known(name);
         if (known == null) {
             return lookFor(name);
         }
@@ -58,9 +59,19 @@ final class MetadataCache {
         return CompletableFuture.completedFuture(known);
     }
 
+    /** The topic, however old that is; null if it is not known. Cheap enough for each record, which a look at the clock is not. */
+    @Nullable TopicView known(String name) {
+        return view.topics().get(name);
+    }
+
+    /** Asks for the topic if it is not known or has grown old, and does not wait. */
+    void keepFresh(String name) {
+        var unused = topic(name);
+    }
+
     /** The topic as it is, or was a moment ago; fails as {@link #topic}. */
     CompletableFuture<TopicView> recent(String name) {
-        TopicView known = view.topics().get(name);
+        TopicView known = known(name);
         return known == null || isOld(known) ? lookFor(name) : CompletableFuture.completedFuture(known);
     }
 
@@ -80,7 +91,7 @@ final class MetadataCache {
 
     /** What batches of the topic may be compressed with, as far as that is known. */
     CompressionTypes compressionOf(String topic) {
-        TopicView known = view.topics().get(topic);
+        TopicView known = known(topic);
         return known == null ? CompressionTypes.ANY : known.compression();
     }
 
@@ -156,7 +167,7 @@ final class MetadataCache {
                 answer -> {
                     underWay.remove(name);
                     learn(answer);
-                    TopicView topic = view.topics().get(name);
+                    TopicView topic = known(name);
                     if (topic == null) {
                         mine.completeExceptionally(unknownTopic(name));
                     } else {

@@ -171,6 +171,7 @@ final class PartitionQueue {
     }
 
     private void batchIsBegun() {
+        calls.metadata().keepFresh(topic);
         if (!linger.isZero()) {
             timers.schedule(linger, this::proceed);
         }

@@ -313,15 +313,16 @@ public final class Producer implements AutoCloseable {
     private int partitionOf(ProducerRecord record, TopicQueues queues, long bytes, @Nullable Gathered gathered)
             throws InterruptedException {
         Integer explicit = record.partition();
-        // Asked for in both cases: it is how the leader becomes known.
-        CompletableFuture<ClusterView.TopicView> topic = calls.metadata().topic(record.topic());
         if (explicit != null) {
             return explicit;
         }
-        if (gathered != null && !topic.isDone()) {
+        ClusterView.TopicView known = calls.metadata().known(record.topic());
+        if (known == null && gathered != null) {
             gathered.append();
         }
-        int partitions = partitionsOf(record.topic(), topic, queues.awaited());
+        int partitions = known == null
+                ? awaitPartitions(record.topic(), queues.awaited())
+                : known.leaders().size();
         PartitionChooser chooser = settings.hooks().chooser();
         return chooser == null
                 ? queues.choosePartition(record.key(), bytes, partitions)
@@ -329,9 +330,8 @@ public final class Producer implements AutoCloseable {
     }
 
     /** A question has the time of any call, and others may have asked it before: who may wait for longer asks again. */
-    private int partitionsOf(String name, CompletableFuture<ClusterView.TopicView> asked, AwaitedTopic awaited)
-            throws InterruptedException {
-        CompletableFuture<ClusterView.TopicView> topic = asked;
+    private int awaitPartitions(String name, AwaitedTopic awaited) throws InterruptedException {
+        CompletableFuture<ClusterView.TopicView> topic = calls.metadata().topic(name);
         Predicate<MillraceException> notYet = awaited.notYet();
         MillraceException missing = null;
         long sinceNanos = timers.nanoTime();

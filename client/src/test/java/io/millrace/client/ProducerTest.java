@@ -244,6 +244,21 @@ class ProducerTest {
     }
 
     @Test
+    void aTopicThatIsWrittenToIsAskedForAgainWhenWhatIsKnownHasGrownOld() {
+        cluster.createTopic("orders", 1);
+        Producer producer = fixture.client.producer();
+        producer.sendSync(value("orders", "1"));
+        producer.sendSync(value("orders", "2"));
+        assertThat(cluster.metadataLog()).hasSize(1);
+
+        fixture.timers.pass(Duration.ofMinutes(1));
+        producer.sendSync(value("orders", "3"));
+        while (cluster.metadataLog().size() == 1) { // nobody waits for the answer
+            Thread.onSpinWait();
+        }
+    }
+
+    @Test
     void aSendWaitsForItsTopicsMetadataForAsLongAsItIsToldTo() {
         cluster.createTopic("orders", 1);
         assertThat(fixture.client.admin().describeCluster().brokers()).hasSize(3);
