@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Writes records: gathers them in batches for each partition, sends the batches to the partitions' leaders and repeats what
  * fails until it is acknowledged or its time is over. Records of one partition are written in the order of their sends. A
- * record that is acknowledged is on the disks of a majority of its partition's replicas.
+ * record that is acknowledged is on the disks of a majority of its partition's replicas, unless its topic's flush policy asks for less
+ * ({@link RecordPosition#flush}).
  *
  * <p>Idempotent unless {@link ProducerSettings#idempotent} is off: after an attempt with an unknown outcome (a connection lost,
  * a leader lost) the batch is sent again under the same number, and the partition, which knows the number, writes it once. A
@@ -324,9 +325,11 @@ public final class Producer implements AutoCloseable {
                 ? awaitPartitions(record.topic(), queues.awaited())
                 : known.leaders().size();
         PartitionChooser chooser = settings.hooks().chooser();
-        return chooser == null
-                ? queues.choosePartition(record.key(), bytes, partitions)
-                : checked(chooser.choose(record, partitions), partitions);
+        if (chooser == null) {
+            return queues.choosePartition(record.key(), bytes, partitions);
+        }
+        calls.metadata().keepFresh(record.topic()); // it may fail for want of new partitions: then no batch would ask
+        return checked(chooser.choose(record, partitions), partitions);
     }
 
     /** A question has the time of any call, and others may have asked it before: who may wait for longer asks again. */

@@ -197,6 +197,22 @@ class ProducerApiTest {
     }
 
     @Test
+    void aChooserThatFailsForWantOfPartitionsGetsThemOnceTheyAreThere() {
+        cluster.createTopic("orders", 1);
+        Producer producer = fixture.client.producer(
+                ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser((record, partitions) -> 2)));
+        assertThatIllegalStateException().isThrownBy(() -> producer.send(value("1")));
+        cluster.deleteTopic("orders");
+        cluster.createTopic("orders", 3);
+        fixture.timers.pass(Duration.ofMinutes(1));
+
+        while (catchThrowable(() -> producer.sendSync(value("1"))) != null) { // nobody waits for the answer
+            Thread.onSpinWait();
+        }
+        assertThat(cluster.values("orders", 2)).containsExactly("1");
+    }
+
+    @Test
     void interceptorsSeeEachRecordGoAndItsOutcomeCome() {
         cluster.createTopic("orders", 1);
         ConcurrentLinkedQueue<String> seen = new ConcurrentLinkedQueue<>();
