@@ -71,7 +71,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     /** What was written and not forced has waited long enough. */
-    private enum ForceDue implements Command {
+    enum ForceDue implements Command {
         INSTANCE
     }
 
@@ -147,6 +147,8 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private boolean flushScheduled;
     /** Something was written that does not count before it is on disk. */
     private boolean mustForce;
+    /** Since the wait for {@link MarkDue} began: the log is busy, and a mark would only be overwritten. */
+    private boolean forcedAgain;
 
     private long epoch;
 
@@ -220,7 +222,6 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         write.truncateFrom().ifPresent(index -> change(write.epoch(), open -> open.truncateFrom(index)));
         if (log != null) {
             gathered.addAll(write.entries());
-            mustForce |= write.entries().stream().anyMatch(entry -> !LIKE_RECORDS.contains(entry.type()));
             epoch = write.epoch();
             scheduleFlush();
         }
@@ -254,6 +255,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private void appendGathered() {
         if (!gathered.isEmpty()) {
             attempt(open -> open.append(gathered));
+            mustForce |= gathered.stream().anyMatch(entry -> !LIKE_RECORDS.contains(entry.type()));
             gathered.clear();
         }
     }
@@ -310,8 +312,17 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private Behavior<Command> onMarkDue() {
-        attempt(SegmentedLog::mark);
+        if (forcedAgain) {
+            awaitMark();
+        } else {
+            attempt(SegmentedLog::mark);
+        }
         return this;
+    }
+
+    private void awaitMark() {
+        forcedAgain = false;
+        timers.startSingleTimer(MarkDue.INSTANCE, MARK_DELAY);
     }
 
     /** Up to where the log is on disk now; empty if that failed. */
@@ -322,8 +333,10 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             forcedNanos.accept(System.nanoTime() - begin);
             mustForce = false;
             timers.cancel(ForceDue.INSTANCE);
-            if (!timers.isTimerActive(MarkDue.INSTANCE)) {
-                timers.startSingleTimer(MarkDue.INSTANCE, MARK_DELAY);
+            if (timers.isTimerActive(MarkDue.INSTANCE)) {
+                forcedAgain = true;
+            } else {
+                awaitMark();
             }
             return Optional.of(last);
         } catch (IOException | RuntimeException e) {

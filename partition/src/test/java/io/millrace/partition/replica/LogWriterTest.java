@@ -1,10 +1,12 @@
 package io.millrace.partition.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.log.LogCorruptedException;
 import io.millrace.partition.log.LogSettings;
 import io.millrace.partition.log.OffsetReader;
 import io.millrace.partition.log.SegmentedLog;
@@ -81,9 +83,9 @@ class LogWriterTest {
     }
 
     /** All of these wait for a writer that was busy. */
-    private void tellAtOnce(LogWriter.Command... commands) {
+    private void tellAtOnce(FlushPolicy policy, LogWriter.Command... commands) {
         opening = new CompletableFuture<>();
-        var writer = KIT.spawn(LogWriter.create(new Place(), FlushPolicy.COMMIT, listener.getRef(), nanos -> {}));
+        var writer = KIT.spawn(LogWriter.create(new Place(), policy, listener.getRef(), nanos -> {}));
         writer.tell(LogWriter.Begin.INSTANCE);
         List.of(commands).forEach(writer::tell);
         opening.complete(true);
@@ -98,9 +100,11 @@ class LogWriterTest {
     @Test
     void entriesThatHaveWaitedAreWrittenTogether() {
         int count = 100;
-        tellAtOnce(LongStream.rangeClosed(1, count)
-                .mapToObj(index -> write(1, OptionalLong.empty(), index))
-                .toArray(LogWriter.Command[]::new));
+        tellAtOnce(
+                FlushPolicy.COMMIT,
+                LongStream.rangeClosed(1, count)
+                        .mapToObj(index -> write(1, OptionalLong.empty(), index))
+                        .toArray(LogWriter.Command[]::new));
         listener.expectMessage(new LogWriter.Durable(1, new LogPosition(count, 1)));
         assertThat(storage.writes()).as("header, entries, zeros ahead, mark").isLessThanOrEqualTo(4);
     }
@@ -108,6 +112,7 @@ class LogWriterTest {
     @Test
     void aCutTakesAwayEntriesThatHaveWaitedBeforeIt() throws IOException {
         tellAtOnce(
+                FlushPolicy.COMMIT,
                 write(1, OptionalLong.empty(), 1),
                 write(1, OptionalLong.empty(), 2),
                 write(1, OptionalLong.empty(), 3),
@@ -117,6 +122,39 @@ class LogWriterTest {
                         .read(1, 3, Integer.MAX_VALUE))
                 .extracting(Entry::position)
                 .containsExactly(new LogPosition(1, 1), new LogPosition(2, 2));
+    }
+
+    @Test
+    void aForceThatIsDueBeforeAConfigurationIsWrittenDoesNotCountForIt() throws IOException {
+        Entry configuration = new Entry(1, 1, EntryType.CONFIGURATION, Payload.EMPTY);
+        tellAtOnce(
+                FlushPolicy.every(HOUR_MILLIS),
+                new LogWriter.Write(1, OptionalLong.empty(), List.of(configuration)),
+                LogWriter.ForceDue.INSTANCE);
+        listener.expectMessage(new LogWriter.Durable(1, configuration.position()));
+        assertThat(lastAfterCrash()).isEqualTo(configuration.position());
+    }
+
+    private LogPosition lastAfterCrash() throws IOException {
+        storage.crash(nothingSurvives());
+        return SegmentedLog.open(storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets())
+                .lastPosition();
+    }
+
+    @Test
+    void whenNothingFollowsDamageToTheLastEntryIsSoonToldFromATornWrite() {
+        var writer = writer(FlushPolicy.COMMIT);
+        int count = 3;
+        for (int i = 0; i < count; i++) {
+            forcesFor(writer, EntryType.DATA);
+        }
+        int endOfLast = 64 + count * 41; // the segment's header, and frames without payloads
+        listener.awaitAssert(() -> {
+            SimulatedStorage damaged = storage.copy();
+            damaged.flipBit("00000000000000000001.log", endOfLast - 2, 0);
+            return assertThatExceptionOfType(LogCorruptedException.class)
+                    .isThrownBy(() -> SegmentedLog.open(damaged, LogSettings.DEFAULT, OffsetReader.withoutOffsets()));
+        });
     }
 
     @Test
@@ -157,10 +195,7 @@ class LogWriterTest {
         var writer = writer(policy(when));
         forcesFor(writer, EntryType.DATA);
         KIT.stop(writer);
-        storage.crash(nothingSurvives());
-        assertThat(SegmentedLog.open(storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets())
-                        .lastPosition())
-                .isEqualTo(new LogPosition(1, 1));
+        assertThat(lastAfterCrash()).isEqualTo(new LogPosition(1, 1));
     }
 
     @Test
