@@ -12,9 +12,10 @@ import java.util.ArrayDeque;
  * direct write in one piece, instead of one for every 4 KiB (docs/decisions/006).
  */
 final class BufferPool {
-    static final int BUFFER_BYTES = 1024 * 1024;
-
     private static final int HUGE_PAGE_BYTES = 2 * 1024 * 1024;
+
+    static final int BUFFER_BYTES = HUGE_PAGE_BYTES;
+
     private static final int SLAB_BYTES = 4 * HUGE_PAGE_BYTES;
 
     static final BufferPool SHARED = new BufferPool();

@@ -8,13 +8,15 @@ import org.jspecify.annotations.Nullable;
 /**
  * Writes frames to the end of the segment that grows. Frames of one append gather in a borrowed buffer: one copy of
  * each payload (the one into native memory that any write from the heap makes), and one system call for every
- * {@value BufferPool#BUFFER_BYTES} bytes.
+ * {@value BufferPool#BUFFER_BYTES} bytes. A large write is widened to whole blocks, so that it is one request to the disk and not three.
  */
 final class SegmentWriter {
     private static final int PREALLOCATE_BYTES_MIN = 64 * 1024;
 
     /** Room for so many like the last one. More would be cheaper still, but whoever has to wait for the zeros waits longer. */
     private static final int WRITES_AHEAD = 64;
+
+    private static final byte[] ZEROS = new byte[ChannelFile.BLOCK_BYTES];
 
     private final StorageFile file;
     private final Segment segment;
@@ -28,6 +30,9 @@ final class SegmentWriter {
 
     /** Where in the file the buffer's first byte belongs: at the start of a block. */
     private long bufferPosition;
+
+    /** What the file has in its last block, if the last write was large. */
+    private byte @Nullable [] lastBlock;
 
     /**
      * A writer at the end of a segment.
@@ -84,9 +89,26 @@ final class SegmentWriter {
     private void writeOut(ByteBuffer gathered) throws IOException {
         gathered.flip().position((int) (written - bufferPosition));
         int bytes = gathered.remaining();
-        file.write(gathered, written);
+        if (bytes >= StorageFile.LARGE_BYTES) {
+            widen(gathered);
+        } else {
+            lastBlock = null;
+        }
+        file.write(gathered, bufferPosition + gathered.position());
         written += bytes;
         place(gathered);
+    }
+
+    /** To whole blocks: by what the file has before these bytes, if that is known, and by zeros behind them. */
+    private void widen(ByteBuffer gathered) {
+        if (lastBlock != null) {
+            gathered.put(0, lastBlock).position(0);
+        }
+        int end = gathered.limit();
+        lastBlock = new byte[end % ChannelFile.BLOCK_BYTES];
+        gathered.get(end - lastBlock.length, lastBlock);
+        int zeros = Math.floorMod(-end, ChannelFile.BLOCK_BYTES);
+        gathered.limit(end + zeros).put(end, ZEROS, 0, zeros);
     }
 
     /** Writes what was put, and zeros ahead of it if they are used up. */

@@ -1,0 +1,127 @@
+package io.millrace.partition.log;
+
+import static io.millrace.partition.log.LogFixtures.data;
+import static io.millrace.partition.log.LogFixtures.open;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.partition.raft.Entry;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Large writes are widened to whole blocks: they write the end of the entry before them again, which may be durable, and be read just then. */
+class LargeWritesTest {
+    private static final LogSettings SETTINGS = new LogSettings(5 << 20, 64 << 10, 1 << 20);
+
+    private final List<Entry> entries = new ArrayList<>();
+
+    static LongStream seeds() {
+        return LongStream.range(0, 10);
+    }
+
+    private void append(SegmentedLog log, long term, int bodyBytes) throws IOException {
+        Entry entry = data(entries.size() + 1, term, entries.size(), 1, bodyBytes);
+        entries.add(entry);
+        log.append(List.of(entry));
+    }
+
+    private static int anySize(Random random) {
+        return switch (random.nextInt(12)) {
+            case 0, 1, 2 -> random.nextInt(2 * ChannelFile.BLOCK_BYTES);
+            case 3 -> BufferPool.BUFFER_BYTES + random.nextInt(-StorageFile.LARGE_BYTES, 2 * StorageFile.LARGE_BYTES);
+            default -> StorageFile.LARGE_BYTES + random.nextInt(2 * ChannelFile.BLOCK_BYTES);
+        };
+    }
+
+    private void keep(long count) {
+        entries.subList((int) count, entries.size()).clear();
+    }
+
+    @ParameterizedTest
+    @MethodSource("seeds")
+    void whatWasForcedIsThereAfterEachCrash(long seed) throws IOException {
+        Random random = new Random(seed);
+        SimulatedStorage storage = new SimulatedStorage();
+        SegmentedLog log = open(storage, SETTINGS);
+        long forced = 0;
+        for (long term = 1; term <= 60; term++) {
+            append(log, term, anySize(random));
+            switch (random.nextInt(10)) {
+                case 0, 1, 2 -> forced = log.force().index();
+                case 3, 4 -> forced = log.sync().index();
+                case 5 -> {
+                    log.truncateFrom(entries.size());
+                    keep(entries.size() - 1);
+                    forced = entries.size();
+                }
+                case 6 -> {
+                    storage.crash(random);
+                    log = open(storage, SETTINGS);
+                    assertThat(log.lastPosition().index()).isGreaterThanOrEqualTo(forced);
+                    keep(log.lastPosition().index());
+                }
+                default -> {}
+            }
+        }
+        assertThat(log.read(1, entries.size(), Integer.MAX_VALUE)).isEqualTo(entries);
+    }
+
+    @Test
+    void oneAfterAnotherIsOneWriteOfWholeBlocks() throws IOException {
+        SimulatedStorage storage = new SimulatedStorage();
+        SegmentedLog log = open(storage, SETTINGS);
+        append(log, 1, StorageFile.LARGE_BYTES);
+        int before = storage.writes();
+        append(log, 1, StorageFile.LARGE_BYTES);
+        assertThat(storage.writes()).isEqualTo(before + 1);
+        assertThat(storage.contentOf(SegmentHeader.fileName(1)).length % ChannelFile.BLOCK_BYTES)
+                .isZero();
+    }
+
+    /** With real files, where these writes go past the page cache and reads through it. */
+    @Test
+    void whoReadsTheEndMeanwhileSeesEachEntryAsItWasWritten(@TempDir Path directory) throws IOException {
+        Random random = new Random(1);
+        AtomicBoolean written = new AtomicBoolean();
+        try (SegmentedLog log = open(FileStorage.in(directory), SETTINGS)) {
+            append(log, 1, 0);
+            CompletableFuture<Void> reader = CompletableFuture.runAsync(() -> {
+                while (!written.get()) {
+                    readLast(log);
+                }
+            });
+            try {
+                for (int i = 0; i < 200; i++) {
+                    append(log, 1, anySize(random));
+                    if (random.nextInt(4) == 0) {
+                        log.sync();
+                    }
+                }
+            } finally {
+                written.set(true);
+            }
+            reader.join();
+            assertThat(log.read(1, entries.size(), Integer.MAX_VALUE)).isEqualTo(entries);
+        }
+    }
+
+    /** Checksums are verified with each read. */
+    private static void readLast(SegmentedLog log) {
+        long last = log.lastPosition().index();
+        try {
+            assertThat(log.read(last, last, 0)).hasSize(1);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}
