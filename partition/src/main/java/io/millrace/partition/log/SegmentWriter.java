@@ -31,7 +31,7 @@ final class SegmentWriter {
     /** Where in the file the buffer's first byte belongs: at the start of a block. */
     private long bufferPosition;
 
-    /** What the file has in its last block, if the last write was large. */
+    /** What the file has in its last block, if the last write was large: the page cache lacks it then, and would read it for a write of less. */
     private byte @Nullable [] lastBlock;
 
     /**
@@ -89,9 +89,11 @@ final class SegmentWriter {
     private void writeOut(ByteBuffer gathered) throws IOException {
         gathered.flip().position((int) (written - bufferPosition));
         int bytes = gathered.remaining();
-        if (bytes >= StorageFile.LARGE_BYTES) {
+        boolean isLarge = bytes >= StorageFile.LARGE_BYTES;
+        if (isLarge || lastBlock != null) {
             widen(gathered);
-        } else {
+        }
+        if (!isLarge) {
             lastBlock = null;
         }
         file.write(gathered, bufferPosition + gathered.position());
@@ -193,6 +195,7 @@ final class SegmentWriter {
                 segment.nextOffset(),
                 Payload.EMPTY);
         file.write(ByteBuffer.wrap(header), segment.end());
+        lastBlock = null; // an idle log holds no more than it must
     }
 
     /** Gives back what was preallocated, and a mark with it. The caller forces. */

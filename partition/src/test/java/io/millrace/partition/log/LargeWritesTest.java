@@ -3,6 +3,7 @@ package io.millrace.partition.log;
 import static io.millrace.partition.log.LogFixtures.data;
 import static io.millrace.partition.log.LogFixtures.open;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.millrace.partition.raft.Entry;
 import java.io.IOException;
@@ -43,6 +44,11 @@ class LargeWritesTest {
         };
     }
 
+    private void failInTheMiddleOfAWrite(SimulatedStorage storage, SegmentedLog log, long term) {
+        storage.failWriteAfter(0);
+        assertThatIOException().isThrownBy(() -> append(log, term, StorageFile.LARGE_BYTES));
+    }
+
     private void keep(long count) {
         entries.subList((int) count, entries.size()).clear();
     }
@@ -64,7 +70,10 @@ class LargeWritesTest {
                     keep(entries.size() - 1);
                     forced = entries.size();
                 }
-                case 6 -> {
+                case 6, 7 -> {
+                    if (random.nextBoolean()) {
+                        failInTheMiddleOfAWrite(storage, log, term);
+                    }
                     storage.crash(random);
                     log = open(storage, SETTINGS);
                     assertThat(log.lastPosition().index()).isGreaterThanOrEqualTo(forced);
@@ -84,6 +93,7 @@ class LargeWritesTest {
         int before = storage.writes();
         append(log, 1, StorageFile.LARGE_BYTES);
         assertThat(storage.writes()).isEqualTo(before + 1);
+        assertThat(storage.lastWritePosition() % ChannelFile.BLOCK_BYTES).isZero();
         assertThat(storage.contentOf(SegmentHeader.fileName(1)).length % ChannelFile.BLOCK_BYTES)
                 .isZero();
     }

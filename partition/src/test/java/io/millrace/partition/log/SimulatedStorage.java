@@ -44,6 +44,7 @@ public final class SimulatedStorage implements Storage {
     private @Nullable Runnable beforeRead;
     private int forces;
     private int writes;
+    private long lastWritePosition;
 
     /** The content of a file: as the operating system shows it, and as the disk has it. */
     private static final class Inode {
@@ -255,6 +256,10 @@ public final class SimulatedStorage implements Storage {
         return writes;
     }
 
+    synchronized long lastWritePosition() {
+        return lastWritePosition;
+    }
+
     @Override
     public synchronized List<String> list() {
         return List.copyOf(names.keySet());
@@ -382,6 +387,7 @@ public final class SimulatedStorage implements Storage {
                 check();
                 halt();
                 writes++;
+                lastWritePosition = position;
                 boolean fails = faultDue(Fault.WRITE);
                 int length = fails ? source.remaining() / 2 : source.remaining();
                 long room = capacityBytes == Long.MAX_VALUE
