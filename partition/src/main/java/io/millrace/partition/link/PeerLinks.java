@@ -157,6 +157,13 @@ public final class PeerLinks implements Links, Closeable {
         return count;
     }
 
+    /** Whether the connection to this process is established. It closes as soon as that process exits. */
+    public boolean isConnected(String peer) {
+        Peer known = peers.get(peer);
+        OutboundLink link = known == null ? null : known.link;
+        return link != null && link.isEstablished();
+    }
+
     /** Frames that found the queue for their peer full, since the start. */
     public long framesLost() {
         return framesLost.sum();

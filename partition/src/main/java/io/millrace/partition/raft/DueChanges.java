@@ -76,17 +76,17 @@ final class DueChanges {
                 return Optional.of(new MembershipChange.Readmit(node, HardState.nextIncarnation(named)));
             }
         }
-        return learnersWished == null
-                ? dueToTarget(membership, nowMillis)
+        return Optional.ofNullable(learnersWished)
+                .flatMap(learners -> dueToWish(membership, learners))
+                .or(() -> dueToTarget(membership, nowMillis)
                         .filter(Relocation.Change.class::isInstance)
-                        .map(step -> ((Relocation.Change) step).change())
-                : dueToWish(membership, learnersWished);
+                        .map(step -> ((Relocation.Change) step).change()));
     }
 
     private Optional<Relocation.Step> dueToTarget(Membership membership, long nowMillis) {
         return target.isEmpty()
                 ? Optional.empty()
-                : Relocation.next(membership, self, target, new Relocation.Peers() {
+                : Relocation.next(membership, self, target, learnersWished != null, new Relocation.Peers() {
                     @Override
                     public boolean hasCaughtUp(NodeId node) {
                         return DueChanges.this.hasCaughtUp(membership, node, nowMillis);
@@ -132,17 +132,27 @@ final class DueChanges {
     /** Whether something is due, or will be when a member has caught up. */
     boolean isAwaited(Membership membership, boolean damaged, long nowMillis) {
         return next(membership, damaged, nowMillis).isPresent()
-                || !(target.isEmpty() || Relocation.isDone(membership, target))
+                || !isAtTarget(membership)
                 || membership.learners().stream().anyMatch(node -> membership.has(node, Membership.Standing.RETURNING));
     }
 
-    private static Optional<MembershipChange> dueToWish(Membership membership, NavigableSet<NodeId> wished) {
+    private boolean isAtTarget(Membership membership) {
+        return target.isEmpty()
+                || (learnersWished == null
+                        ? Relocation.isDone(membership, target)
+                        : membership.voters().equals(target));
+    }
+
+    /** Removes an unwanted learner, or adds a missing member as a learner. */
+    private Optional<MembershipChange> dueToWish(Membership membership, NavigableSet<NodeId> learners) {
+        NavigableSet<NodeId> wanted = new TreeSet<>(learners);
+        wanted.addAll(target);
         for (NodeId learner : membership.learners()) {
-            if (membership.has(learner, Membership.Standing.LEARNER) && !wished.contains(learner)) {
+            if (membership.has(learner, Membership.Standing.LEARNER) && !wanted.contains(learner)) {
                 return Optional.of(new MembershipChange.Remove(learner));
             }
         }
-        for (NodeId node : wished) {
+        for (NodeId node : wanted) {
             if (!membership.contains(node)) {
                 return Optional.of(new MembershipChange.AddLearner(node));
             }
@@ -150,9 +160,10 @@ final class DueChanges {
         return Optional.empty();
     }
 
-    /** From now on these are to be learners, and no others; but no vote is taken or given for it. */
-    void wishForLearners(Set<NodeId> nodes) {
-        learnersWished = new TreeSet<>(nodes);
+    /** Sets the wanted membership of a group with permanent learners; see {@link Input.Members}. */
+    void setMembers(Set<NodeId> voters, Set<NodeId> learners) {
+        target = new TreeSet<>(voters);
+        learnersWished = new TreeSet<>(learners);
     }
 
     /** Those to one of whom this leader is to hand over, since it stands in the way of those that shall be the members; empty if it does not. */

@@ -111,12 +111,16 @@ public sealed interface Input {
     record StepAside() implements Input {}
 
     /**
-     * These, and no others, are to be learners. A leader changes the membership step by step until it is so; somebody else
-     * forgets it.
+     * The wanted membership of a group that has permanent learners. A leader changes the membership one step at a time
+     * until it matches, and forgets the request when it steps down. Other roles ignore it.
+     *
+     * @param voters the wanted voters; empty leaves the voters unchanged
+     * @param learners the wanted learners; a voter that is not in {@code voters} is demoted first
      */
-    record Learners(Set<NodeId> nodes) implements Input {
-        public Learners {
-            nodes = Set.copyOf(nodes);
+    record Members(Set<NodeId> voters, Set<NodeId> learners) implements Input {
+        public Members {
+            voters = Set.copyOf(voters);
+            learners = Set.copyOf(learners);
         }
     }
 

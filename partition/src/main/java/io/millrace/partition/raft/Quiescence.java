@@ -78,7 +78,7 @@ final class Quiescence {
                             || message instanceof Message.LeadershipConfirmed
                             || message instanceof Message.ReadIndexResponse
                             || message instanceof Message.Quiesce);
-        } else if (input instanceof Input.Learners
+        } else if (input instanceof Input.Members
                 || input instanceof Input.Target
                 || input instanceof Input.ChangeMembership
                 || input instanceof Input.TransferLeadership

@@ -358,8 +358,8 @@ public final class RaftCore {
             onCampaign();
         } else if (input instanceof Input.ReadIndex read) {
             onReadIndex(read.readId());
-        } else if (input instanceof Input.Learners learners) {
-            onLearners(learners);
+        } else if (input instanceof Input.Members members) {
+            onMembers(members);
         } else if (input instanceof Input.Target wish) {
             onTarget(wish);
         } else if (input instanceof Input.ChangeMembership asked) {
@@ -971,9 +971,9 @@ public final class RaftCore {
         }
     }
 
-    private void onLearners(Input.Learners learners) {
+    private void onMembers(Input.Members members) {
         if (leadership != null) {
-            leadership.changes().wishForLearners(learners.nodes());
+            leadership.changes().setMembers(members.voters(), members.learners());
             tendMembers();
         }
     }

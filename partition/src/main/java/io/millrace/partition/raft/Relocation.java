@@ -21,6 +21,10 @@ import java.util.stream.Stream;
  * <p>So a group never has fewer voters on its way than it has at the beginning or shall have at the end, whichever is less, and one more
  * than it shall have at most, if it began with no more. No step is taken after which those who are at hand would be no majority: what has begun would not
  * end. What the next step is depends on nothing but what is given here; who leads next goes on.
+ *
+ * <p>A group with permanent learners (the metadata group) takes the same steps, with two differences. A surplus voter
+ * is demoted instead of removed. Promotions start only when all new voters have caught up, so that growing from one
+ * voter to three does not stall at two, where either failure would stop the group.
  */
 final class Relocation {
     sealed interface Step {}
@@ -42,9 +46,12 @@ final class Relocation {
     private final Membership present;
     private final NodeId leader;
     private final NavigableSet<NodeId> target;
+    private final boolean keepsLearners;
     private final Peers peers;
 
-    private Relocation(Membership present, NodeId leader, NavigableSet<NodeId> target, Peers peers) {
+    private Relocation(
+            Membership present, NodeId leader, NavigableSet<NodeId> target, boolean keepsLearners, Peers peers) {
+        this.keepsLearners = keepsLearners;
         this.present = present;
         this.leader = leader;
         this.target = target;
@@ -57,8 +64,9 @@ final class Relocation {
     }
 
     /** Empty if it is done, or must wait for a member. */
-    static Optional<Step> next(Membership present, NodeId leader, NavigableSet<NodeId> target, Peers peers) {
-        return new Relocation(present, leader, target, peers).next();
+    static Optional<Step> next(
+            Membership present, NodeId leader, NavigableSet<NodeId> target, boolean keepsLearners, Peers peers) {
+        return new Relocation(present, leader, target, keepsLearners, peers).next();
     }
 
     private Optional<Step> next() {
@@ -72,9 +80,13 @@ final class Relocation {
 
     private Optional<MembershipChange> strayLearner() {
         return present.learners().stream()
-                .filter(node -> !target.contains(node))
+                .filter(node -> !target.contains(node) && !(keepsLearners && present.has(node, Standing.LEARNER)))
                 .findFirst()
-                .map(MembershipChange.Remove::new);
+                .map(this::retire);
+    }
+
+    private MembershipChange retire(NodeId node) {
+        return keepsLearners ? new MembershipChange.Demote(node) : new MembershipChange.Remove(node);
     }
 
     private Optional<MembershipChange> removal() {
@@ -84,7 +96,7 @@ final class Relocation {
         return tooMany()
                 .filter(node -> !node.equals(leader))
                 .min(Comparator.comparing(this::isAtHand).thenComparing(Comparator.naturalOrder()))
-                .<MembershipChange>map(MembershipChange.Remove::new)
+                .map(this::retire)
                 .filter(this::leavesMajorityAtHand);
     }
 
@@ -102,7 +114,9 @@ final class Relocation {
 
     /** Those that lost their disk, {@link Standing#RETURNING}, get their vote back without this. */
     private Optional<MembershipChange> promotion() {
-        return isFull()
+        boolean awaitsLearner = keepsLearners
+                && target.stream().anyMatch(node -> present.has(node, Standing.LEARNER) && !peers.hasCaughtUp(node));
+        return isFull() || awaitsLearner
                 ? Optional.empty()
                 : target.stream()
                         .filter(node -> present.has(node, Standing.LEARNER) && peers.hasCaughtUp(node))

@@ -42,7 +42,7 @@ final class Peers {
     boolean heard(PeerMessage received) {
         NodeId from = received.message().from();
         String own = context.clusterId().get();
-        if (!own.isEmpty() && !received.clusterId().isEmpty() && !own.equals(received.clusterId())) {
+        if (!own.equals(received.clusterId())) {
             if (!warnedOfForeignCluster) {
                 warnedOfForeignCluster = true;
                 LOG.error(

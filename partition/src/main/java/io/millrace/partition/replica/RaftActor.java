@@ -257,7 +257,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         } else if (command instanceof RaftCommand.ReadIndex read) {
             owner.tell(new RaftEvent.ReadIndexAnswered(
                     read.readId(), new ReadOutcome.Refused(ReadOutcome.Reason.NO_LEADER)));
-        } else if (command instanceof RaftCommand.SetLearners
+        } else if (command instanceof RaftCommand.SetMembers
                 || command instanceof RaftCommand.SetTarget
                 || command instanceof RaftCommand.TransferLeadership
                 || command instanceof RaftCommand.Campaign

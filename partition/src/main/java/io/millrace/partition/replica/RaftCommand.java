@@ -28,9 +28,10 @@ public sealed interface RaftCommand {
     /** A message of another member that came through sharding. */
     record Deliver(ReplicaMessage.PeerMessage message) implements RaftCommand {}
 
-    /** Send the log to these too, without a vote for them. */
-    record SetLearners(Set<NodeId> learners) implements RaftCommand {
-        public SetLearners {
+    /** The wanted voters and learners; see {@link io.millrace.partition.raft.Input.Members}. */
+    record SetMembers(Set<NodeId> voters, Set<NodeId> learners) implements RaftCommand {
+        public SetMembers {
+            voters = Set.copyOf(voters);
             learners = Set.copyOf(learners);
         }
     }

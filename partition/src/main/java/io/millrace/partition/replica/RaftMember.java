@@ -215,8 +215,8 @@ final class RaftMember {
             Effect<TermAndVote, TermAndVote> effect = step(new Input.TimePassed());
             tellWhoIsBehind();
             return effect;
-        } else if (command instanceof RaftCommand.SetLearners change) {
-            return step(new Input.Learners(change.learners()));
+        } else if (command instanceof RaftCommand.SetMembers change) {
+            return step(new Input.Members(change.voters(), change.learners()));
         } else if (command instanceof RaftCommand.SetTarget wish) {
             isToLeave = !wish.voters().isEmpty() && !wish.voters().contains(core.self());
             return step(new Input.Target(wish.voters()));

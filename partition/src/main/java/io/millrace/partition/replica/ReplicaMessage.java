@@ -56,7 +56,7 @@ public interface ReplicaMessage {
     /**
      * A Raft message from the same group's member on another broker.
      *
-     * @param clusterId of the sender, empty while it knows none; members of different clusters never talk
+     * @param clusterId of the sender; the receiver ignores a message from another cluster
      * @param sender answers go there, so that sharding is needed for the first message only
      */
     record PeerMessage(String clusterId, ActorRef<PeerMessage> sender, Message message) implements ReplicaMessage {}

@@ -122,7 +122,7 @@ class RaftLeadershipTest {
         @Test
         void learnersWhoWentReceiveNothingMore() {
             CoreOnBench bench = withLearners7And8();
-            bench.step(new Input.Learners(Set.of(node(8))));
+            bench.step(new Input.Members(Set.of(), Set.of(node(8))));
             bench.allDurable();
             bench.allAccepted(2);
             assertThat(bench.elapse(200).messages()).extracting(Message::to).containsOnly(node(2), node(3), node(8));
@@ -143,7 +143,7 @@ class RaftLeadershipTest {
         /** Their two entries, 3 and 4, are on all disks; everybody was heard just now. */
         private CoreOnBench withLearners7And8() {
             CoreOnBench bench = settledLeader(3, 1);
-            bench.step(new Input.Learners(Set.of(node(7), node(8))));
+            bench.step(new Input.Members(Set.of(), Set.of(node(7), node(8))));
             for (int i = 0; i < 2; i++) {
                 bench.allDurable();
                 bench.allAccepted(2, 3);

@@ -102,7 +102,7 @@ class RaftQuiescenceTest {
         @Test
         void norALearner() {
             CoreOnBench bench = leader(3, 1);
-            bench.step(new Input.Learners(Set.of(node(7))));
+            bench.step(new Input.Members(Set.of(), Set.of(node(7))));
             beat(bench, 100, 2, 3);
             assertThat(bench.core.isAsleep()).isFalse();
             idleUntilAsleep(bench, 2, 3, 7);

@@ -91,7 +91,7 @@ class RaftReadIndexTest {
         @Test
         void whatLearnersSayCountsForNothing() {
             CoreOnBench bench = ready(3);
-            bench.step(new Input.Learners(Set.of(node(7), node(8))));
+            bench.step(new Input.Members(Set.of(), Set.of(node(7), node(8))));
             Output asked = bench.step(new Input.ReadIndex(1));
             assertThat(messages(asked, Message.LeadershipProbe.class))
                     .extracting(Message::to)
@@ -295,7 +295,7 @@ class RaftReadIndexTest {
             CoreOnBench bench = ready(3, LEASE);
             bench.step(new Input.ReadIndex(1));
             confirm(bench, 2, 1);
-            bench.step(new Input.Learners(Set.of(node(7))));
+            bench.step(new Input.Members(Set.of(), Set.of(node(7))));
             assertThat(bench.step(new Input.ReadIndex(2)).reads()).isEmpty();
         }
 

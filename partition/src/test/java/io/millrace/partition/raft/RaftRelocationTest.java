@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 
 /** What a leader does about the members that its group shall have (decision 018). */
 class RaftRelocationTest {
-    private static Input target(int... ids) {
+    private static Input.Target target(int... ids) {
         TreeSet<NodeId> target = new TreeSet<>();
         for (int id : ids) {
             target.add(node(id));
@@ -83,6 +83,33 @@ class RaftRelocationTest {
             bench.allAccepted(2, 3);
         }
         assertThat(bench.core.isTransferring()).isTrue();
+    }
+
+    @Test
+    void aGroupWithPermanentLearnersGrowsOnlyWhenAllNewVotersHaveCaughtUp() {
+        CoreOnBench bench = settledLeader(1, 1);
+        bench.step(new Input.Members(target(1, 2, 3).voters(), target(4).voters()));
+        for (int i = 0; i < 5; i++) {
+            bench.allDurable();
+            bench.allAccepted(2);
+        }
+        assertThat(bench.membership()).hasToString("1, 2 learner, 3 learner, 4 learner");
+        for (int i = 0; i < 3; i++) {
+            bench.allDurable();
+            bench.allAccepted(2, 3);
+        }
+        assertThat(bench.membership()).hasToString("1, 2, 3, 4 learner");
+    }
+
+    @Test
+    void aGroupWithPermanentLearnersDemotesAReplacedVoter() {
+        CoreOnBench bench = settledLeader(3, 1);
+        bench.step(new Input.Members(target(1, 2, 4).voters(), target(3).voters()));
+        for (int i = 0; i < 5; i++) {
+            bench.allDurable();
+            bench.allAccepted(2, 4);
+        }
+        assertThat(bench.membership()).hasToString("1, 2, 3 learner, 4");
     }
 
     @Test

@@ -97,7 +97,8 @@ public final class RelocatingGroup {
             return;
         }
         commit(listening, random);
-        Relocation.next(present, leader, target, peers(reachable)).ifPresent(step -> take(step, listening, random));
+        Relocation.next(present, leader, target, false, peers(reachable))
+                .ifPresent(step -> take(step, listening, random));
     }
 
     private NodeId elected(Set<NodeId> reachable, Random random) {

@@ -160,7 +160,7 @@ class RelocationTest {
         Optional<String> step() {
             least = Math.min(least, target.size());
             most = Math.max(most, target.size() + 1);
-            Optional<Relocation.Step> next = Relocation.next(present, leader, target, this);
+            Optional<Relocation.Step> next = Relocation.next(present, leader, target, false, this);
             assertThat(Relocation.isDone(present, target) && next.isPresent()).isFalse();
             return next.map(this::take);
         }

@@ -108,8 +108,8 @@ public final class SimulatedGroup {
         tell(broker, new Input.Target(SimulatedBrokers.nodes(voters)));
     }
 
-    public void tellLearners(int broker, Collection<Integer> learners) {
-        tell(broker, new Input.Learners(SimulatedBrokers.nodes(learners)));
+    public void setMembers(int broker, Collection<Integer> voters, Collection<Integer> learners) {
+        tell(broker, new Input.Members(SimulatedBrokers.nodes(voters), SimulatedBrokers.nodes(learners)));
     }
 
     /** The member there is to hand over, if it leads. */
@@ -156,6 +156,16 @@ public final class SimulatedGroup {
         return membership.learners().isEmpty()
                 ? Optional.of(membership.voters().stream().map(NodeId::value).collect(Collectors.toUnmodifiableSet()))
                 : Optional.empty();
+    }
+
+    /** The voters in the latest configuration of that member; empty if it is down. */
+    public Set<Integer> votersOn(int broker) {
+        Shell shell = shell(broker);
+        return shell == null
+                ? Set.of()
+                : shell.core().membership().voters().stream()
+                        .map(NodeId::value)
+                        .collect(Collectors.toUnmodifiableSet());
     }
 
     /** What the member there has applied; empty if it is down. */
