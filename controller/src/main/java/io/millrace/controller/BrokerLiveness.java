@@ -11,7 +11,6 @@ import akka.cluster.Member;
 import akka.cluster.MemberStatus;
 import akka.cluster.UniqueAddress;
 import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Subscribe;
 import io.millrace.partition.replica.BrokerRole;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -56,9 +55,7 @@ public final class BrokerLiveness {
     /** What keeps it up to date: spawn it once. */
     public Behavior<ClusterEvent.ClusterDomainEvent> tracker() {
         return Behaviors.setup(context -> {
-            Cluster.get(context.getSystem())
-                    .subscriptions()
-                    .tell(Subscribe.create(context.getSelf(), ClusterEvent.ClusterDomainEvent.class));
+            LocalReachability.subscribe(context);
             return new Tracker(context, this);
         });
     }

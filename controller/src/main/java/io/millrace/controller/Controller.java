@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -95,7 +96,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     /** As they were when it began: for what does not change. */
     private final ControllerSettings settings;
 
-    private final Supplier<String> newClusterId;
+    private final Supplier<String> clusterId;
     private final Clock clock;
     private final SteadyMillis steadyMillis;
 
@@ -147,7 +148,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
      * @param replica the way to that broker's {@link MetadataReplica}; may lose a proposal
      * @param replicas the way to the replicas of partitions, on all brokers
      * @param view what that replica publishes
-     * @param newClusterId makes up the id of a cluster that has none yet
+     * @param clusterId the id in this broker's data directory; the first controller records it in the metadata
      */
     public static Behavior<ControllerCommand> create(
             int brokerId,
@@ -156,10 +157,10 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             MetadataView view,
             BrokerLiveness liveness,
             BrokerConfiguration configuration,
-            Supplier<String> newClusterId,
+            Supplier<String> clusterId,
             Clock clock) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> new Controller(
-                context, timers, brokerId, replica, replicas, view, liveness, configuration, newClusterId, clock)));
+                context, timers, brokerId, replica, replicas, view, liveness, configuration, clusterId, clock)));
     }
 
     private Controller(
@@ -171,7 +172,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             MetadataView view,
             BrokerLiveness liveness,
             BrokerConfiguration configuration,
-            Supplier<String> newClusterId,
+            Supplier<String> clusterId,
             Clock clock) {
         super(context);
         this.timers = timers;
@@ -181,11 +182,10 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         this.liveness = liveness;
         this.configuration = configuration;
         this.settings = configuration.controller();
-        this.newClusterId = newClusterId;
+        this.clusterId = clusterId;
         this.clock = clock;
         this.steadyMillis = new SteadyMillis(clock);
-        this.decisions = new ControllerDecisions(
-                settings.partitionsPerTopicMax(), settings.moves().metadataVoters(), configuration);
+        this.decisions = new ControllerDecisions(settings.partitionsPerTopicMax(), UUID::randomUUID, configuration);
         this.decisionLog = new DecisionLog(settings.decisionsKept());
         this.leaders = new Leaders(
                 context,
@@ -241,7 +241,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         currentEpoch = Math.max(currentEpoch, known.controllerEpoch());
         timers.startSingleTimer(Tick.CLAIM_TIMED_OUT, Tick.CLAIM_TIMED_OUT, settings.claimTimeout());
         claimId = nextId();
-        propose(claimId, new MetadataCommand.ClaimController(currentEpoch, brokerId, newClusterId.get()));
+        propose(claimId, new MetadataCommand.ClaimController(currentEpoch, brokerId, clusterId.get()));
     }
 
     /**
@@ -381,7 +381,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
 
     private void onLook() {
         if (phase == Phase.RULING) {
-            absent.look(view.current().brokers().keySet(), liveness.current().ids(), clock.millis());
+            absent.look(view.current().knownBrokers(), liveness.current().ids(), clock.millis());
             if (unaskedId != 0
                     && steadyMillis.getAsLong() - unaskedMillis
                             >= settings.claimTimeout().toMillis()) {

@@ -206,6 +206,16 @@ public sealed interface ControllerCommand extends ControlMessage {
     record UnregisterBroker(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
 
     /**
+     * Adds a broker to the metadata voters, or removes it. The reply comes when the new target is committed. Replies:
+     * {@link ControllerReply.Changed}, {@link ControllerReply.UnknownBroker}, {@link ControllerReply.VoterChangeRefused},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param voter whether the broker should vote
+     */
+    record SetVoter(int brokerId, boolean voter, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /**
      * Settings of one broker, or of all, that change while they run. Answers: {@link ControllerReply.Changed}, of so many brokers,
      * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.InvalidBrokerSettings}, {@link ControllerReply.Unavailable},
      * {@link ControllerReply.OutcomeUnknown}.

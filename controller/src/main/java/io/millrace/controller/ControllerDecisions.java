@@ -17,10 +17,10 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -50,13 +50,21 @@ final class ControllerDecisions {
     record Answer(ControllerReply reply) implements Decision {}
 
     private final int partitionsPerTopicMax;
+    private final Supplier<UUID> topicUuids;
     private final MoveDecisions moves;
     private final BrokerConfiguration configuration;
 
-    ControllerDecisions(int partitionsPerTopicMax, Set<Integer> metadataVoters, BrokerConfiguration configuration) {
+    /** @param topicUuids the source of random ids for new topics */
+    ControllerDecisions(int partitionsPerTopicMax, Supplier<UUID> topicUuids, BrokerConfiguration configuration) {
         this.partitionsPerTopicMax = partitionsPerTopicMax;
+        this.topicUuids = topicUuids;
         this.configuration = configuration;
-        this.moves = new MoveDecisions(metadataVoters);
+        this.moves = new MoveDecisions(this::quorumPlanner);
+    }
+
+    private QuorumPlanner quorumPlanner(ClusterMetadata metadata, LiveBrokers live) {
+        return new QuorumPlanner(
+                metadata, live.ids(), configuration.controller().moves().quorumSize());
     }
 
     /** @param weights asked for what partitions weigh if that matters: to know it takes a look at all of them */
@@ -97,6 +105,10 @@ final class ControllerDecisions {
         }
         if (request instanceof ControllerCommand.UnregisterBroker unregister) {
             return moves.unregister(unregister, metadata, live);
+        }
+        if (request instanceof ControllerCommand.SetVoter set) {
+            QuorumPlanner planner = quorumPlanner(metadata, live);
+            return set.voter() ? planner.add(set.brokerId()) : planner.remove(set.brokerId());
         }
         throw new IllegalStateException("no decision about " + request);
     }
@@ -152,6 +164,7 @@ final class ControllerDecisions {
         return new Submit(new MetadataCommand.CreateTopic(
                 metadata.controllerEpoch(),
                 request.name(),
+                topicUuids.get(),
                 replicationFactor,
                 named.isEmpty() ? place(metadata, live, weights.get(), partitions, replicationFactor) : named,
                 new TreeMap<>(request.settings())));

@@ -178,6 +178,9 @@ public sealed interface ControllerReply extends ControlMessage {
     /** It makes sense, and is not possible as things are. */
     record Refused(String problem) implements ControllerReply {}
 
+    /** The voter change is not possible or not safe now. */
+    record VoterChangeRefused(String problem) implements ControllerReply {}
+
     record WrongCluster(String expected, String actual) implements ControllerReply {}
 
     /**

@@ -4,7 +4,6 @@ import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.time.Duration;
 import java.util.Optional;
-import java.util.Set;
 
 /**
  * How the {@link Controller} behaves.
@@ -44,21 +43,17 @@ public record ControllerSettings(
      *     {@code partition_autobalancing_node_availability_timeout_sec} is 15 minutes as well: longer than a restart or a reboot,
      *     since a replacement copies all there is
      * @param balanced whether replicas are moved to even out what brokers carry when that is advised, and not only for who asks
-     * @param metadataVoters the brokers that vote on metadata, by the brokers' settings: they cannot be unregistered
+     * @param quorumSize the number of metadata voters that the controller promotes brokers up to
      */
     public record Moves(
-            Duration lookEvery,
-            int perBrokerMax,
-            Duration replacementDelay,
-            boolean balanced,
-            Set<Integer> metadataVoters) {
+            Duration lookEvery, int perBrokerMax, Duration replacementDelay, boolean balanced, int quorumSize) {
         /**
          * Checks each.
          *
          * @throws IllegalArgumentException naming what is wrong
          */
         public Moves {
-            metadataVoters = Set.copyOf(metadataVoters);
+            check(quorumSize >= 1 && quorumSize % 2 == 1, "quorumSize is odd and positive");
             check(isPositive(lookEvery), "lookEvery is positive");
             check(perBrokerMax >= 1, "perBrokerMax is at least 1");
             check(isPositive(replacementDelay), "replacementDelay is positive");
@@ -76,7 +71,7 @@ public record ControllerSettings(
             100,
             Duration.ofSeconds(10),
             Optional.of(BalancerSettings.DEFAULT),
-            new Moves(Duration.ofSeconds(1), 5, Duration.ofMinutes(15), false, Set.of()));
+            new Moves(Duration.ofSeconds(1), 5, Duration.ofMinutes(15), false, 3));
 
     public ControllerSettings withMoves(Moves changed) {
         return new ControllerSettings(

@@ -13,13 +13,10 @@ import java.time.Duration;
 /**
  * Runs the {@link Controller} on one broker of the cluster, and finds it from all.
  *
- * <p>It runs where metadata is replicated by vote, the role {@code metadata-voter}: there the log is never far behind, and
- * if none of those brokers is up, nothing could be decided anyway.
+ * <p>It runs on the oldest member, whether that is a metadata voter or not: every broker holds a replica of the metadata,
+ * and a follower forwards proposals to the leader.
  */
 public final class ControllerSingleton {
-    /** The role of the brokers that vote on metadata. */
-    public static final String ROLE = "metadata-voter";
-
     private static final String NAME = "controller";
 
     /** Where Akka has it, on the broker that it runs on. */
@@ -31,7 +28,7 @@ public final class ControllerSingleton {
     private ControllerSingleton() {}
 
     /**
-     * To be called once on every broker; on those without the role it only gives the way to the controller.
+     * Call this once on every broker.
      *
      * @param controller from {@link Controller#create}
      * @return where requests go
@@ -42,8 +39,6 @@ public final class ControllerSingleton {
         return ClusterSingleton.get(system)
                 .init(SingletonActor.of(supervised, NAME)
                         .withStopMessage(ControllerCommand.Stop.INSTANCE)
-                        .withSettings(ClusterSingletonSettings.create(system)
-                                .withRole(ROLE)
-                                .withBufferSize(REQUESTS_BUFFERED_MAX)));
+                        .withSettings(ClusterSingletonSettings.create(system).withBufferSize(REQUESTS_BUFFERED_MAX)));
     }
 }

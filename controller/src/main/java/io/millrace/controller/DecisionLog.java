@@ -90,6 +90,9 @@ final class DecisionLog {
         if (request instanceof ControllerCommand.UnregisterBroker unregister) {
             return "unregister broker " + unregister.brokerId();
         }
+        if (request instanceof ControllerCommand.SetVoter set) {
+            return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
+        }
         throw new IllegalStateException("no words for " + request);
     }
 

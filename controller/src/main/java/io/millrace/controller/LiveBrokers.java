@@ -10,7 +10,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The brokers that can be reached now: Up members of the cluster, none of which another member holds for unreachable.
+ * The brokers that can be reached now: the Up members of the cluster that are not unreachable from this broker.
  *
  * @param members the addresses of those members, with their uid, by broker id; normally one each, but two brokers may
  *     have been given the same id

@@ -8,14 +8,11 @@ import com.fasterxml.jackson.databind.MapperFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
-import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.partition.raft.Payload;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
@@ -23,7 +20,7 @@ import java.util.stream.Collectors;
  * Metadata commands as the entries of the group {@code __metadata}, and what they come to: JSON, for they are few, and people read them when
  * something went wrong.
  *
- * <pre>{@code {"v":1,"type":"delete-topic","epoch":3,"name":"orders","topicId":17}}</pre>
+ * <pre>{@code {"v":2,"type":"delete-topic","epoch":3,"name":"orders","topicId":17}}</pre>
  *
  * <p>The fields are the components of the command's record. They are written to disks that later versions read, so a
  * component is never renamed, and its meaning never changed; a golden file in the tests holds the format still.
@@ -32,27 +29,9 @@ import java.util.stream.Collectors;
  * it does not know would apply something else than the others.
  */
 public final class MetadataCodec {
-    private static final int VERSION = 1;
+    private static final int VERSION = 2;
     private static final String VERSION_FIELD = "v";
     private static final String TYPE_FIELD = "type";
-    private static final String TOPICS_FIELD = "topics";
-    private static final String DRAINING_FIELD = "draining";
-    private static final String SETTINGS_FIELD = "brokerSettings";
-    private static final String REBALANCING_FIELD = "rebalancing";
-    /** Left out where they are empty: they came later than the format. */
-    private static final List<String> LATER_FIELDS_OF_TOPICS = List.of("settings", "grown", "reassignments");
-
-    private static final String REASSIGNMENTS_FIELD = "reassignments";
-    /** Of a reassignment; left out where it is empty. */
-    private static final String FORMER_FIELD = "former";
-
-    private static final List<String> LATER_FIELDS_OF_CREATION = List.of("settings");
-
-    private static final String BROKERS_FIELD = "brokers";
-    private static final String BROKER_FIELD = "broker";
-    /** Left out where it is the usual one: it came later. */
-    private static final String CAPACITY_FIELD = "capacity";
-
     /** The names that the log holds: never change one. */
     private static final Map<String, Class<? extends MetadataCommand>> TYPES = Map.ofEntries(
             Map.entry("claim-controller", MetadataCommand.ClaimController.class),
@@ -66,7 +45,8 @@ public final class MetadataCodec {
             Map.entry("set-broker-state", MetadataCommand.SetBrokerState.class),
             Map.entry("unregister-broker", MetadataCommand.UnregisterBroker.class),
             Map.entry("set-broker-settings", MetadataCommand.SetBrokerSettings.class),
-            Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class));
+            Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class),
+            Map.entry("set-voters", MetadataCommand.SetVoters.class));
 
     private static final Map<Class<? extends MetadataCommand>, String> NAMES =
             TYPES.entrySet().stream().collect(Collectors.toUnmodifiableMap(Map.Entry::getValue, Map.Entry::getKey));
@@ -106,24 +86,12 @@ public final class MetadataCodec {
     /**
      * All of the metadata, for a snapshot: equal metadata has equal bytes.
      *
-     * <pre>{@code {"v":1,"clusterId":"6f9619ff","controllerEpoch":3,"controllerId":1,"brokers":{…},"topics":{…},"appliedIndex":99}}</pre>
+     * <pre>{@code {"v":2,"clusterId":"6f9619ff","controllerEpoch":3,"controllerId":1,"brokers":{…},"topics":{…},"appliedIndex":99}}</pre>
      */
     static Payload encodeState(ClusterMetadata metadata) {
         ObjectNode state = JSON.createObjectNode();
         state.put(VERSION_FIELD, VERSION);
         state.setAll((ObjectNode) JSON.valueToTree(metadata));
-        leaveOutEmpty(state, List.of(DRAINING_FIELD));
-        state.path(BROKERS_FIELD).forEach(MetadataCodec::leaveOutUsualCapacity);
-        if (metadata.brokerSettings().equals(DynamicSettings.NONE)) {
-            state.remove(SETTINGS_FIELD);
-        }
-        if (!metadata.rebalancing()) {
-            state.remove(REBALANCING_FIELD);
-        }
-        state.path(TOPICS_FIELD).forEach(topic -> {
-            topic.path(REASSIGNMENTS_FIELD).forEach(known -> leaveOutEmpty(known, List.of(FORMER_FIELD)));
-            leaveOutEmpty(topic, LATER_FIELDS_OF_TOPICS);
-        });
         return Payload.wrap(state.toString().getBytes(StandardCharsets.UTF_8));
     }
 
@@ -135,22 +103,7 @@ public final class MetadataCodec {
     static ClusterMetadata decodeState(Payload payload) {
         try {
             JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
-            ObjectNode state = withoutVersion(tree);
-            if (!state.has(DRAINING_FIELD)) {
-                state.putArray(DRAINING_FIELD);
-            }
-            state.path(BROKERS_FIELD).forEach(MetadataCodec::putUsualCapacity);
-            if (!state.has(SETTINGS_FIELD)) {
-                state.set(SETTINGS_FIELD, JSON.valueToTree(DynamicSettings.NONE));
-            }
-            if (!state.has(REBALANCING_FIELD)) {
-                state.put(REBALANCING_FIELD, false);
-            }
-            state.path(TOPICS_FIELD).forEach(topic -> {
-                putEmpty(topic, LATER_FIELDS_OF_TOPICS);
-                topic.path(REASSIGNMENTS_FIELD).forEach(MetadataCodec::putNoFormer);
-            });
-            return JSON.treeToValue(state, ClusterMetadata.class);
+            return JSON.treeToValue(withoutVersion(tree), ClusterMetadata.class);
         } catch (IOException e) {
             throw notMetadata(e);
         }
@@ -161,11 +114,6 @@ public final class MetadataCodec {
         envelope.put(VERSION_FIELD, VERSION);
         envelope.put(TYPE_FIELD, NAMES.get(command.getClass()));
         envelope.setAll((ObjectNode) JSON.valueToTree(command));
-        if (command instanceof MetadataCommand.CreateTopic) {
-            leaveOutEmpty(envelope, LATER_FIELDS_OF_CREATION);
-        } else if (command instanceof MetadataCommand.RegisterBroker) {
-            leaveOutUsualCapacity(envelope.path(BROKER_FIELD));
-        }
         return envelope.toString();
     }
 
@@ -184,44 +132,7 @@ public final class MetadataCodec {
         if (type == null) {
             throw new MetadataFormatException("a metadata command of the unknown type " + name);
         }
-        if (type.equals(MetadataCommand.CreateTopic.class)) {
-            putEmpty(envelope, LATER_FIELDS_OF_CREATION);
-        } else if (type.equals(MetadataCommand.RegisterBroker.class)) {
-            putUsualCapacity(envelope.path(BROKER_FIELD));
-        }
         return JSON.treeToValue(envelope, type);
-    }
-
-    /** What has nothing of what came later is written as it was before. */
-    private static void leaveOutEmpty(JsonNode topic, List<String> fields) {
-        if (topic instanceof ObjectNode node) {
-            fields.stream().filter(field -> node.path(field).isEmpty()).forEach(node::remove);
-        }
-    }
-
-    private static void putEmpty(JsonNode topic, List<String> fields) {
-        if (topic instanceof ObjectNode node) {
-            fields.stream().filter(field -> !node.has(field)).forEach(node::putObject);
-        }
-    }
-
-    private static void putNoFormer(JsonNode reassignment) {
-        if (reassignment instanceof ObjectNode node && !node.has(FORMER_FIELD)) {
-            node.putArray(FORMER_FIELD);
-        }
-    }
-
-    private static void leaveOutUsualCapacity(JsonNode broker) {
-        if (broker instanceof ObjectNode node
-                && node.path(CAPACITY_FIELD).asDouble() == BrokerRegistration.CAPACITY_USUAL) {
-            node.remove(CAPACITY_FIELD);
-        }
-    }
-
-    private static void putUsualCapacity(JsonNode broker) {
-        if (broker instanceof ObjectNode node && !node.has(CAPACITY_FIELD)) {
-            node.put(CAPACITY_FIELD, BrokerRegistration.CAPACITY_USUAL);
-        }
     }
 
     private static ObjectNode withoutVersion(JsonNode tree) {

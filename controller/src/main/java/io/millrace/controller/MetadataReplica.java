@@ -9,6 +9,7 @@ import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.partition.log.LogClosedException;
 import io.millrace.partition.raft.Entry;
@@ -29,13 +30,16 @@ import io.millrace.partition.replica.ReplicaId;
 import io.millrace.partition.replica.ReplicaLog;
 import io.millrace.partition.replica.ReplicaMessage;
 import io.millrace.partition.replica.StatusRequests;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +60,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     /** Of the group; no user can create a topic of this name. */
     public static final String TOPIC = "__metadata";
 
+    private static final Duration CHECK_MEMBERS_INTERVAL = Duration.ofMillis(500);
     private static final int PASSED_ON_MAX = 10;
     private static final int READ_BYTES_MAX = 1 << 20;
 
@@ -89,6 +94,10 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     record ForwardedProposal(long requestId, String command, ActorRef<ProposalOutcome> replyTo)
             implements ReplicaMessage, ControlMessage {}
 
+    private enum CheckMembers implements ReplicaMessage {
+        INSTANCE
+    }
+
     private record RaftSaid(RaftEvent event) implements ReplicaMessage {}
 
     private record StatusOfRaft(RaftStatus raft) implements ReplicaMessage {}
@@ -98,7 +107,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     private record ReadFailed(int logsReplaced, Throwable cause) implements ReplicaMessage {}
 
     private final int self;
-    private final Set<NodeId> voters;
+    private final Supplier<Set<Integer>> liveBrokers;
     private final MetadataView view;
     private final PeerRouter peers;
     private final ActorRef<RaftCommand> raft;
@@ -110,15 +119,12 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     private final ArrayDeque<Propose> passedOn = new ArrayDeque<>();
 
     private final long logBytesMax;
-    private final MetadataStateMachine state = new MetadataStateMachine();
+    private final MetadataStateMachine state;
 
     /** Ends when its Raft member has, to be started again. */
     private boolean beginsAnew;
 
     private @Nullable ReplicaLog log;
-    /** When it started. */
-    private boolean hadEntries;
-
     /** By snapshots. What was read of an earlier one is of no use. */
     private int logsReplaced;
 
@@ -135,13 +141,14 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     private long leadingTerm;
 
     /** What this leader has told its Raft member; null if nothing yet. */
-    private @Nullable Set<NodeId> learners;
+    private RaftCommand.@Nullable SetMembers members;
 
     /**
      * A replica that is to be spawned once per broker.
      *
      * @param self the id of this broker
-     * @param voters brokers configured to vote on metadata; every other broker that registers becomes a learner
+     * @param initialVoters the voters that the cluster was bootstrapped with
+     * @param liveBrokers the reachable brokers, registered or not
      * @param view where it publishes; its own
      * @param raft makes the group's member on this broker; the parameter is its owner
      * @param proposalsMax so many may wait for their commit
@@ -149,20 +156,25 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
      */
     public static Behavior<ReplicaMessage> create(
             int self,
-            Set<Integer> voters,
+            Set<Integer> initialVoters,
+            Supplier<Set<Integer>> liveBrokers,
             MetadataView view,
             PeerRouter peers,
             Function<ActorRef<RaftEvent>, Behavior<RaftCommand>> raft,
             int proposalsMax,
             long logBytesMax) {
-        return Behaviors.setup(
-                context -> new MetadataReplica(context, self, voters, view, peers, raft, proposalsMax, logBytesMax));
+        return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
+            timers.startTimerWithFixedDelay(CheckMembers.INSTANCE, CHECK_MEMBERS_INTERVAL);
+            return new MetadataReplica(
+                    context, self, initialVoters, liveBrokers, view, peers, raft, proposalsMax, logBytesMax);
+        }));
     }
 
     private MetadataReplica(
             ActorContext<ReplicaMessage> context,
             int self,
-            Set<Integer> voters,
+            Set<Integer> initialVoters,
+            Supplier<Set<Integer>> liveBrokers,
             MetadataView view,
             PeerRouter peers,
             Function<ActorRef<RaftEvent>, Behavior<RaftCommand>> raft,
@@ -170,7 +182,8 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
             long logBytesMax) {
         super(context);
         this.self = self;
-        this.voters = voters.stream().map(NodeId::new).collect(Collectors.toUnmodifiableSet());
+        this.state = new MetadataStateMachine(initialVoters);
+        this.liveBrokers = liveBrokers;
         this.view = view;
         this.peers = peers;
         this.proposals = new Proposals(proposalsMax);
@@ -190,7 +203,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(ReplicaMessage.PeerMessage.class, this::onPeerMessage)
                 .onMessage(Propose.class, this::onPropose)
                 .onMessage(ForwardedProposal.class, this::onForwardedProposal)
-                .onMessage(MetadataFounding.Question.class, this::onFoundingQuestion)
+                .onMessageEquals(CheckMembers.INSTANCE, this::onCheckMembers)
                 .onMessage(PartitionCommand.TransferLeadership.class, this::onTransferLeadership)
                 .onMessage(HandOver.Internal.class, this::onHandOver)
                 .onMessage(PartitionCommand.GetStatus.class, this::onGetStatus)
@@ -259,11 +272,8 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         }
     }
 
-    /** Of a voter with an empty disk. What is in the log may be committed; before it is open, there is nothing to say. */
-    private Behavior<ReplicaMessage> onFoundingQuestion(MetadataFounding.Question question) {
-        if (log != null) {
-            question.replyTo().tell(new MetadataFounding.Answer(self, hadEntries || known.commitIndex() > 0));
-        }
+    private Behavior<ReplicaMessage> onCheckMembers() {
+        updateMembers();
         return this;
     }
 
@@ -299,7 +309,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         known.heard(event);
         if (event instanceof RaftEvent.Started started) {
             log = started.log();
-            hadEntries = started.lastIndex() > 0;
+
             started.start().ifPresent(snapshot -> state.restore(snapshot.state()));
         } else if (event instanceof RaftEvent.SnapshotInstalled installed) {
             onSnapshotInstalled(installed.snapshot());
@@ -335,7 +345,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         long nowLeading = changed.role() == Role.LEADER ? changed.term() : 0;
         if (leadingTerm != nowLeading) {
             proposals.leadershipLost();
-            learners = null;
+            members = null;
             leadingTerm = nowLeading;
         }
         if (term != changed.term() || !leader.equals(changed.leader())) {
@@ -440,21 +450,35 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         if (caughtUp || !view.caughtUp()) { // what an earlier life knew last is better than nothing
             view.publish(new MetadataView.State(state.metadata(), caughtUp, Optional.empty()));
         }
-        // Not before everything is known: else brokers that registered long ago would lose their place for a moment.
-        if (leadingTerm != 0 && knowsAll) {
-            updateLearners();
+        updateMembers();
+    }
+
+    /** A leader acts only on current metadata; with old metadata it would undo later membership changes. */
+    private void updateMembers() {
+        if (leadingTerm == 0 || !known.areAllIn(state.metadata().appliedIndex())) {
+            return;
+        }
+        RaftCommand.SetMembers wanted = new RaftCommand.SetMembers(
+                nodes(state.metadata().quorum().target()), nodes(learners(state.metadata(), liveBrokers.get())));
+        if (!wanted.equals(members)) {
+            members = wanted;
+            raft.tell(wanted);
         }
     }
 
-    private void updateLearners() {
-        Set<NodeId> wanted = state.metadata().brokers().keySet().stream()
-                .map(NodeId::new)
-                .filter(broker -> !voters.contains(broker))
-                .collect(Collectors.toUnmodifiableSet());
-        if (!wanted.equals(learners)) {
-            learners = wanted;
-            raft.tell(new RaftCommand.SetLearners(wanted));
-        }
+    /**
+     * Every broker that is not a target voter is a learner. That includes a live broker that has not registered yet:
+     * the controller may run there, and it needs the metadata before it can register any broker.
+     */
+    static Set<Integer> learners(ClusterMetadata metadata, Set<Integer> liveBrokers) {
+        Set<Integer> learners = new TreeSet<>(metadata.brokers().keySet());
+        learners.addAll(liveBrokers);
+        learners.removeAll(metadata.quorum().target());
+        return learners;
+    }
+
+    private static Set<NodeId> nodes(Set<Integer> brokers) {
+        return brokers.stream().map(NodeId::new).collect(Collectors.toUnmodifiableSet());
     }
 
     // The end.

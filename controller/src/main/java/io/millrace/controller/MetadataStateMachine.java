@@ -5,13 +5,24 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.partition.raft.Entry;
 import io.millrace.partition.raft.EntryType;
+import io.millrace.partition.raft.Membership;
+import io.millrace.partition.raft.Membership.Standing;
+import io.millrace.partition.raft.MembershipCodec;
 import io.millrace.partition.raft.Payload;
 import io.millrace.partition.raft.StateMachine;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /** The cluster's metadata as what the entries of its group come to. */
 public final class MetadataStateMachine implements StateMachine {
-    private ClusterMetadata metadata = ClusterMetadata.EMPTY;
+    private ClusterMetadata metadata;
+
+    /** @param initialVoters the voters that the cluster was bootstrapped with; the same on every broker */
+    public MetadataStateMachine(Set<Integer> initialVoters) {
+        this.metadata = ClusterMetadata.initial(initialVoters);
+    }
 
     public ClusterMetadata metadata() {
         return metadata;
@@ -24,13 +35,27 @@ public final class MetadataStateMachine implements StateMachine {
 
     /** Takes the next entry; what came of it, if it is a command. */
     Optional<MetadataResult> resultOf(Entry entry) {
-        if (entry.type() != EntryType.DATA) {
+        if (entry.type() == EntryType.CONFIGURATION) {
+            Membership membership = MembershipCodec.decode(entry.payload());
+            metadata = metadata.applyConfiguration(
+                    entry.index(),
+                    brokersIn(membership, Standing.VOTER, Standing.RETURNING),
+                    brokersIn(membership, Standing.RETURNING));
+            return Optional.empty();
+        } else if (entry.type() != EntryType.DATA) {
             metadata = metadata.skip(entry.index());
             return Optional.empty();
         }
         Applied applied = metadata.apply(entry.index(), MetadataCodec.decode(entry.payload()));
         metadata = applied.next();
         return Optional.of(applied.result());
+    }
+
+    private static Set<Integer> brokersIn(Membership membership, Standing... standings) {
+        return membership.members().entrySet().stream()
+                .filter(member -> List.of(standings).contains(member.getValue().standing()))
+                .map(member -> member.getKey().value())
+                .collect(Collectors.toUnmodifiableSet());
     }
 
     @Override

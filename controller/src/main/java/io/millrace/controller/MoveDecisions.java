@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
+import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -29,10 +29,10 @@ import java.util.stream.IntStream;
 final class MoveDecisions {
     private static final int STUCK_TOLD_MAX = 3;
 
-    private final Set<Integer> metadataVoters;
+    private final BiFunction<ClusterMetadata, LiveBrokers, QuorumPlanner> quorumPlanner;
 
-    MoveDecisions(Set<Integer> metadataVoters) {
-        this.metadataVoters = metadataVoters;
+    MoveDecisions(BiFunction<ClusterMetadata, LiveBrokers, QuorumPlanner> quorumPlanner) {
+        this.quorumPlanner = quorumPlanner;
     }
 
     Decision reassign(
@@ -153,6 +153,7 @@ final class MoveDecisions {
                         + switch (known.cause()) {
                             case DRAIN -> ", since a broker is drained";
                             case LOSS -> ", since a broker is lost";
+                            case GROWTH -> ", since the cluster has grown";
                             case REQUESTED, BALANCE -> "";
                         }
                         + ": cancel that first, or replace it (--replace)"));
@@ -216,7 +217,7 @@ final class MoveDecisions {
             if (!stuck.isEmpty()) {
                 return refuse("broker " + broker + " cannot be drained: " + told(stuck));
             }
-            Optional<String> needed = neededForMetadata(broker, marked, live);
+            Optional<String> needed = quorumPlanner.apply(marked, live).drainProblem(broker);
             if (needed.isPresent() && metadata.stateOf(broker) != BrokerState.DRAINING) {
                 return refuse("broker " + broker + " cannot be drained: " + needed.get());
             }
@@ -225,19 +226,6 @@ final class MoveDecisions {
         return request.dryRun() || metadata.stateOf(broker) == request.state()
                 ? new Answer(plan)
                 : new Submit(command, Optional.of(plan));
-    }
-
-    /** Who is drained is stopped next, and a majority of the metadata's voters has to be left then. */
-    private Optional<String> neededForMetadata(int broker, ClusterMetadata marked, LiveBrokers live) {
-        List<Integer> left = metadataVoters.stream()
-                .filter(voter -> live.contains(voter) && marked.stateOf(voter) != BrokerState.DRAINING)
-                .sorted()
-                .toList();
-        return metadataVoters.contains(broker) && left.size() <= metadataVoters.size() / 2
-                ? Optional.of("without it, of the brokers " + new TreeSet<>(metadataVoters)
-                        + " that vote on the cluster's metadata only " + left
-                        + " would be left, which is no majority: start the others, or end their drain, first")
-                : Optional.empty();
     }
 
     /** By reasons, of which there are few, with the first partitions of each: {@code orders-0, orders-1, orders-2 and 57 more: 3 replicas, and …}. */
@@ -261,10 +249,10 @@ final class MoveDecisions {
         if (metadata.broker(broker).isEmpty()) {
             return new Answer(new ControllerReply.UnknownBroker(broker));
         }
-        if (metadataVoters.contains(broker)) {
+        if (metadata.quorum().includes(broker)) {
             return refuse("broker " + broker
-                    + " votes on the cluster's metadata, by the setting metadata-voters of all brokers: it"
-                    + " can be drained and stopped for a while, but not be given up");
+                    + " is a metadata voter; drain it so that another broker replaces it, or run 'millrace cluster voters remove "
+                    + broker + "'");
         }
         int replicas = metadata.replicasOn(broker);
         if (replicas > 0) {

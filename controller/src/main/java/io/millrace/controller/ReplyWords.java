@@ -40,6 +40,8 @@ final class ReplyWords {
     private static String whyRefused(ControllerReply reply) {
         if (reply instanceof ControllerReply.Refused r) {
             return r.problem();
+        } else if (reply instanceof ControllerReply.VoterChangeRefused r) {
+            return r.problem();
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
             return "broker " + r.brokerId() + " does not lead " + r.topic() + "-" + r.partition() + ": "
                     + r.why().text();

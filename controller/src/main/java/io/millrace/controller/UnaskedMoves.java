@@ -9,7 +9,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Which replicas the controller moves although nobody asks for just that, one step at a time: first off brokers that are drained or lost, then to
+ * Which replicas the controller moves although nobody asks for just that, one step at a time: first the metadata voters, then off brokers that are drained or lost, then to
  * even out what brokers carry. The rest follows when something of it is done.
  */
 final class UnaskedMoves {
@@ -29,6 +29,14 @@ final class UnaskedMoves {
             Set<Integer> lost,
             ControllerSettings.Moves limits,
             ReplicaBalance balance) {
+        Optional<MetadataCommand.SetVoters> voters =
+                new QuorumPlanner(metadata, live.ids(), limits.quorumSize()).automaticChange(lost);
+        if (voters.isPresent()) {
+            return Optional.of(new Step(
+                    "change the metadata voters from " + metadata.quorum().voters() + " to "
+                            + voters.get().target(),
+                    voters.get()));
+        }
         List<ReplicaMove> all =
                 ReplicaMoves.plan(metadata, live.ids(), live.full(), lost).moves();
         if (all.isEmpty()) {

@@ -1,6 +1,7 @@
 package io.millrace.controller;
 
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.sim.SimulatedBrokers;
 import io.millrace.partition.sim.SimulatedGroup;
@@ -51,15 +52,18 @@ public final class ClusterSimulation {
     private final NavigableMap<GroupName, SimulatedGroup> groups =
             new TreeMap<>(Comparator.comparing(GroupName::topicId).thenComparing(GroupName::partition));
 
+    private final int quorumSize;
     private long controllers;
     private long leaderMoves;
 
     ClusterSimulation(long seed) {
         this.random = new Random(seed);
         this.brokers = new SimulatedBrokers<>(seed, BROKERS, id -> new SimulatedBroker(id, this));
-        this.commands = new CommandHistory(brokers, this::follow);
-        this.metadataGroup =
-                brokers.found("metadata", SimulatedController.METADATA_VOTERS, () -> commands.new Machine());
+        // A cluster that may lose a disk needs three voters at all times. Half of the others grow from one voter.
+        Set<Integer> initialVoters = brokers.losesDisks() || random.nextBoolean() ? Set.of(1, 2, 3) : Set.of(1);
+        this.quorumSize = random.nextInt(4) == 0 ? 5 : 3;
+        this.commands = new CommandHistory(brokers, initialVoters, this::follow);
+        this.metadataGroup = brokers.found("metadata", initialVoters, () -> commands.new Machine());
         this.operator = new Operator(random, brokers.losesDisks() ? 3 : 1, 3);
         brokers.start();
     }
@@ -133,6 +137,10 @@ public final class ClusterSimulation {
         return leaderMoves;
     }
 
+    int quorumSize() {
+        return quorumSize;
+    }
+
     long nextController() {
         return ++controllers;
     }
@@ -153,7 +161,7 @@ public final class ClusterSimulation {
 
     /** The operator asks whoever takes himself for the controller; those that do not say nothing. */
     private void wish() {
-        operator.wish(commands.latest())
+        (random.nextInt(4) == 0 ? operator.changeVoter(commands.latest()) : operator.wish(commands.latest()))
                 .filter(request -> !(request instanceof ControllerCommand.CreateTopic) || partitions() < PARTITIONS_MAX)
                 .ifPresent(request -> brokerIds().forEach(id -> {
                     SimulatedBroker broker = brokers.process(id);
@@ -216,6 +224,24 @@ public final class ClusterSimulation {
                 (topic, partition) -> brokersOf(new GroupName(topic.name(), topic.id(), partition))));
         if (metadata.brokers().size() < BROKERS) {
             all.add("registered are only " + metadata.brokers().keySet());
+        }
+        MetadataQuorum quorum = metadata.quorum();
+        if (!quorum.voters().equals(quorum.target()) || !quorum.recovering().isEmpty()) {
+            all.add("the voters are still changing: " + quorum);
+        }
+        long eligible = metadata.activeBrokers().stream()
+                .filter(id -> !quorum.excluded().contains(id))
+                .count();
+        if (eligible >= quorumSize
+                && (quorum.voters().size() < quorumSize
+                        || !metadata.activeBrokers().containsAll(quorum.voters()))
+                && quorum.voters().size() <= eligible) {
+            all.add("the quorum is too small or has a draining voter: " + quorum);
+        }
+        if (brokerIds().stream()
+                .anyMatch(id -> metadataGroup.isServedBy(id)
+                        && !metadataGroup.votersOn(id).equals(quorum.voters()))) {
+            all.add("the Raft configuration differs from " + quorum);
         }
         living().stream()
                 .filter(group -> !group.isWhole())

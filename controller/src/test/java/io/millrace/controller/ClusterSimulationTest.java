@@ -18,6 +18,7 @@ class ClusterSimulationTest {
         long stale = 0;
         long acknowledged = 0;
         long leaderMoves = 0;
+        long voterChanges = 0;
         for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
             ClusterSimulation simulation = new ClusterSimulation(seed);
             simulation.run(ClusterSimulation.EVENTS);
@@ -28,13 +29,15 @@ class ClusterSimulationTest {
             stale += simulation.commands().stale();
             acknowledged += simulation.brokers().acknowledgedCount();
             leaderMoves += simulation.leaderMoves();
+            voterChanges += simulation.commands().voterChanges();
         }
         double seconds = (System.nanoTime() - startNanos) / 1e9;
         System.out.printf(
-                "%d seeds, %d events, %.1f h of virtual time, %d commands, %d of them of controllers that were superseded, %d leaders to be moved, %d requests acknowledged, %.1f s%n",
-                SEEDS, events, virtualHours, commands, stale, leaderMoves, acknowledged, seconds);
+                "%d seeds, %d events, %.1f h of virtual time, %d commands, %d of them of controllers that were superseded, %d leaders to be moved, %d voter changes, %d requests acknowledged, %.1f s%n",
+                SEEDS, events, virtualHours, commands, stale, leaderMoves, voterChanges, acknowledged, seconds);
         assertThat(commands).isGreaterThan(20 * SEEDS);
         assertThat(stale).isPositive();
+        assertThat(voterChanges).isGreaterThan(2 * SEEDS);
         assertThat(leaderMoves).isGreaterThan(SEEDS / 10);
         assertThat(acknowledged).isGreaterThan(100 * SEEDS);
     }

@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -31,15 +32,19 @@ final class CommandHistory {
     record Outcome(long index, MetadataResult result) {}
 
     private final SimulatedBrokers<SimulatedBroker> brokers;
+    private final Set<Integer> initialVoters;
     private final Consumer<ClusterMetadata> changes;
     private final Map<Long, Proposed> proposed = new HashMap<>();
     private final Map<Long, Outcome> outcomes = new HashMap<>();
     private ClusterMetadata latest = ClusterMetadata.EMPTY;
     private @Nullable SimulatedController ruling;
     private int stale;
+    private int voterChanges;
 
     /** @param changes hears of each state once */
-    CommandHistory(SimulatedBrokers<SimulatedBroker> brokers, Consumer<ClusterMetadata> changes) {
+    CommandHistory(
+            SimulatedBrokers<SimulatedBroker> brokers, Set<Integer> initialVoters, Consumer<ClusterMetadata> changes) {
+        this.initialVoters = initialVoters;
         this.brokers = brokers;
         this.changes = changes;
     }
@@ -98,6 +103,21 @@ final class CommandHistory {
         changes.accept(now);
     }
 
+    private void configurationApplied(ClusterMetadata now) {
+        if (now.appliedIndex() > latest.appliedIndex()) {
+            voterChanges += latest.appliedIndex() == 0
+                            || now.quorum().voters().equals(latest.quorum().voters())
+                    ? 0
+                    : 1;
+            latest = now;
+        }
+    }
+
+    /** The number of promotions and demotions in the metadata group. */
+    int voterChanges() {
+        return voterChanges;
+    }
+
     private Proposed proposed(long number) {
         return Optional.ofNullable(proposed.get(number)).orElseThrow();
     }
@@ -118,7 +138,7 @@ final class CommandHistory {
 
     /** The real state machine of the metadata, for the simulated log. */
     final class Machine implements StateMachine {
-        private final MetadataStateMachine state = new MetadataStateMachine();
+        private final MetadataStateMachine state = new MetadataStateMachine(initialVoters);
 
         private final KnownCommits known = new KnownCommits();
 
@@ -139,6 +159,7 @@ final class CommandHistory {
         public void apply(Entry entry) {
             if (entry.type() != EntryType.DATA) {
                 state.apply(entry);
+                configurationApplied(state.metadata());
                 return;
             }
             long number = SimulatedGroup.valueOf(entry);

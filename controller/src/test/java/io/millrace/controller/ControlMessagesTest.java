@@ -43,10 +43,13 @@ class ControlMessagesTest {
             KIT.<ControllerReply>createTestProbe().getRef();
     private static final ActorRef<ProposalOutcome> PROPOSER =
             KIT.<ProposalOutcome>createTestProbe().getRef();
-    private static final ActorRef<MetadataFounding.Answer> FOUNDER =
-            KIT.<MetadataFounding.Answer>createTestProbe().getRef();
     private static final TopicMetadata TOPIC = new TopicMetadata(
-            "orders", 7, 2, List.of(List.of(1, 2), List.of(2, 3)), new TreeMap<>(Map.of("flush.policy", "os")));
+            "orders",
+            7,
+            Samples.TOPIC_UUID,
+            2,
+            List.of(List.of(1, 2), List.of(2, 3)),
+            new TreeMap<>(Map.of("flush.policy", "os")));
 
     @AfterAll
     static void stop() {
@@ -91,6 +94,7 @@ class ControlMessagesTest {
                 new ControllerCommand.SetReplicationFactor("orders", 3, false, true, 5_000, ASKER),
                 new ControllerCommand.SetBrokerState(2, BrokerState.DRAINING, false, 5_000, ASKER),
                 new ControllerCommand.UnregisterBroker(2, 5_000, ASKER),
+                new ControllerCommand.SetVoter(2, true, 5_000, ASKER),
                 new ControllerCommand.AlterBrokerSettings(
                         OptionalInt.of(2), Map.of("a", "1"), List.of("b"), 5_000, ASKER),
                 new ControllerCommand.AlterBrokerSettings(OptionalInt.empty(), Map.of(), List.of(), 5_000, ASKER),
@@ -108,6 +112,7 @@ class ControlMessagesTest {
                         new TopicMetadata(
                                 "orders",
                                 7,
+                                Samples.TOPIC_UUID,
                                 1,
                                 List.of(List.of(1)),
                                 new TreeMap<>(),
@@ -136,6 +141,7 @@ class ControlMessagesTest {
                 new ControllerReply.UnknownPartition("orders", 3, 2),
                 new ControllerReply.UnknownBroker(9),
                 new ControllerReply.Refused("no"),
+                new ControllerReply.VoterChangeRefused("no"),
                 new ControllerReply.Description(
                         1,
                         "RULING",
@@ -212,11 +218,8 @@ class ControlMessagesTest {
                         commands(),
                         replies(),
                         outcomes(),
-                        Stream.of(
-                                new MetadataReplica.ForwardedProposal(
-                                        5, MetadataCodec.toJson(Samples.register(1, 1)), PROPOSER),
-                                new MetadataFounding.Question(FOUNDER),
-                                new MetadataFounding.Answer(2, true)))
+                        Stream.of(new MetadataReplica.ForwardedProposal(
+                                5, MetadataCodec.toJson(Samples.register(1, 1)), PROPOSER)))
                 .flatMap(group -> group.map(message -> (ControlMessage) message));
     }
 

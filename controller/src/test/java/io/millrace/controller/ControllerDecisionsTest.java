@@ -34,8 +34,8 @@ class ControllerDecisionsTest {
             TestInbox.<ControllerReply>create().getRef();
     private static final int LIMIT = 100;
 
-    private final ControllerDecisions decisions =
-            new ControllerDecisions(LIMIT, Set.of(), Samples.configuration(() -> ControllerSettings.DEFAULT));
+    private final ControllerDecisions decisions = new ControllerDecisions(
+            LIMIT, () -> Samples.TOPIC_UUID, Samples.configuration(() -> ControllerSettings.DEFAULT));
 
     // Topics.
 
@@ -44,7 +44,7 @@ class ControllerDecisionsTest {
         // Broker 2 is down, broker 9 has not registered yet.
         assertThat(create(cluster(1, 2, 3), live(1, 3, 9), "orders", 2, 2))
                 .isEqualTo(new ControllerDecisions.Submit(
-                        new MetadataCommand.CreateTopic(1, "orders", 2, List.of(List.of(1, 3), List.of(3, 1)))));
+                        Samples.createTopic(1, "orders", 2, List.of(List.of(1, 3), List.of(3, 1)))));
     }
 
     @Test
@@ -235,7 +235,7 @@ class ControllerDecisionsTest {
         ClusterMetadata metadata = cluster(1, 2);
         return metadata.apply(
                         metadata.appliedIndex() + 1,
-                        new MetadataCommand.CreateTopic(
+                        Samples.createTopic(
                                 1,
                                 "orders",
                                 1,
@@ -397,7 +397,7 @@ class ControllerDecisionsTest {
 
     @Test
     void everyResultHasItsReply() {
-        TopicMetadata topic = new TopicMetadata("orders", 7, 1, List.of(List.of(1)));
+        TopicMetadata topic = new TopicMetadata("orders", 7, Samples.TOPIC_UUID, 1, List.of(List.of(1)));
         Map<MetadataResult, ControllerReply> replies = Map.ofEntries(
                 Map.entry(new MetadataResult.TopicCreated(topic), new ControllerReply.TopicCreated(topic, 7)),
                 Map.entry(
@@ -407,8 +407,10 @@ class ControllerDecisionsTest {
                         new MetadataResult.ProducerIdsAllocated(7_000, 1_000),
                         new ControllerReply.ProducerIdsAllocated(7_000, 1_000, 7)),
                 Map.entry(
-                        new MetadataResult.TopicAltered(new TopicMetadata("orders", 7, 1, List.of(List.of(2)))),
-                        new ControllerReply.TopicAltered(new TopicMetadata("orders", 7, 1, List.of(List.of(2))), 7)),
+                        new MetadataResult.TopicAltered(
+                                new TopicMetadata("orders", 7, Samples.TOPIC_UUID, 1, List.of(List.of(2)))),
+                        new ControllerReply.TopicAltered(
+                                new TopicMetadata("orders", 7, Samples.TOPIC_UUID, 1, List.of(List.of(2))), 7)),
                 Map.entry(new MetadataResult.TopicExists("orders"), new ControllerReply.TopicExists("orders")),
                 Map.entry(new MetadataResult.UnknownTopic("orders"), new ControllerReply.UnknownTopic("orders")),
                 Map.entry(new MetadataResult.WrongCluster("c", "d"), new ControllerReply.WrongCluster("c", "d")),
@@ -456,6 +458,6 @@ class ControllerDecisionsTest {
     }
 
     private static ClusterMetadata withOrders() {
-        return apply(cluster(1), new MetadataCommand.CreateTopic(1, "orders", 1, List.of(List.of(1))));
+        return apply(cluster(1), Samples.createTopic(1, "orders", 1, List.of(List.of(1))));
     }
 }

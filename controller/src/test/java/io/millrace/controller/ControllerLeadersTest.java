@@ -123,7 +123,7 @@ class ControllerLeadersTest {
     void rule() {
         liveness.publish(Samples.live(1, 2, 3));
         ClusterMetadata cluster = Samples.apply(
-                Samples.cluster(1, 2, 3), new MetadataCommand.CreateTopic(1, "orders", 3, ASSIGNMENT, new TreeMap<>()));
+                Samples.cluster(1, 2, 3), Samples.createTopic(1, "orders", 3, ASSIGNMENT, new TreeMap<>()));
         topicId = cluster.topic("orders").orElseThrow().id();
         view.publish(new MetadataView.State(cluster, true, Optional.empty()));
         MetadataReplica.Propose claim = metadata.expectMessageClass(MetadataReplica.Propose.class);

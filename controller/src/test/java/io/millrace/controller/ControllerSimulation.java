@@ -67,7 +67,7 @@ final class ControllerSimulation {
     private final List<Proposal> proposals = new ArrayList<>();
     private final Map<Integer, Integer> seenBy = new HashMap<>();
     private final ControllerDecisions decisions =
-            new ControllerDecisions(100, Set.of(1, 2, 3), Samples.configuration(() -> SETTINGS));
+            new ControllerDecisions(100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> SETTINGS));
     private @Nullable Rule ruling;
     private int tick;
     private boolean faults = true;
@@ -105,7 +105,7 @@ final class ControllerSimulation {
                 usual.decisionsKept(),
                 usual.cycle(),
                 usual.leaderBalance(),
-                new ControllerSettings.Moves(Duration.ofSeconds(1), 3, Duration.ofSeconds(30), false, Set.of(1, 2, 3)));
+                new ControllerSettings.Moves(Duration.ofSeconds(1), 3, Duration.ofSeconds(30), false, 3));
     }
 
     ClusterMetadata metadata() {

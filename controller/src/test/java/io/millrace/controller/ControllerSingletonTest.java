@@ -30,7 +30,7 @@ class ControllerSingletonTest {
                     """
                     akka.actor.provider = cluster
                     akka.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
-                    akka.cluster.roles = ["broker-1", "metadata-voter"]
+                    akka.cluster.roles = ["broker-1"]
                     akka.cluster.jmx.enabled = off
                     """)
             .withFallback(ConfigFactory.load("application-test"));

@@ -26,7 +26,6 @@ import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -49,7 +48,7 @@ class ControllerTest {
             4,
             Duration.ofSeconds(10),
             Optional.empty(),
-            new ControllerSettings.Moves(SECOND, 2, Duration.ofSeconds(10), false, Set.of(1)));
+            new ControllerSettings.Moves(SECOND, 2, Duration.ofSeconds(10), false, 3));
 
     private volatile ControllerSettings settings = SETTINGS;
     private final BrokerConfiguration configuration = Samples.configuration(() -> settings);
@@ -228,7 +227,7 @@ class ControllerTest {
     void aTopicGoesToBrokersWithLessToDoByWhatTheyReport() {
         rule(1, 2, 3);
         awaitHandled();
-        commit(new MetadataCommand.CreateTopic(1, "busy", 1, List.of(List.of(1), List.of(2), List.of(3))));
+        commit(Samples.createTopic(1, "busy", 1, List.of(List.of(1), List.of(2), List.of(3))));
         long busy = committed.topic("busy").orElseThrow().id();
         controller.tell(new ControllerCommand.ReportLoad(new BrokerLoad(
                 1, false, List.of(new TopicLoad(busy, List.of(new PartitionLoad(0, 0, 0, 50_000_000, 0, 0)))))));
@@ -454,7 +453,7 @@ class ControllerTest {
     private void ruleWithOrders() {
         rule(1, 2, 3);
         awaitHandled();
-        commit(new MetadataCommand.CreateTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2), List.of(2, 1))));
+        commit(Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2), List.of(2, 1))));
     }
 
     private void drain(int broker) {
@@ -532,8 +531,7 @@ class ControllerTest {
         passSeconds(1);
         metadata.expectNoMessage();
 
-        settings =
-                SETTINGS.withMoves(new ControllerSettings.Moves(SECOND, 3, Duration.ofSeconds(10), false, Set.of(1)));
+        settings = SETTINGS.withMoves(new ControllerSettings.Moves(SECOND, 3, Duration.ofSeconds(10), false, 3));
         passSeconds(1);
         assertThat(nextMoves(nextProposal()).partitions()).hasSize(1);
     }
@@ -598,7 +596,7 @@ class ControllerTest {
     @Test
     void replicasAreEvenedOutAFewAtATimeAndTheNextControllerGoesOnUntilItIsStopped() {
         ruleWithOrders();
-        commit(new MetadataCommand.CreateTopic(
+        commit(Samples.createTopic(
                 1,
                 "more",
                 2,
@@ -675,7 +673,7 @@ class ControllerTest {
                 view,
                 liveness,
                 Samples.configuration(() -> SETTINGS.withMoves(new ControllerSettings.Moves(
-                        moves.lookEvery(), moves.perBrokerMax(), moves.replacementDelay(), true, Set.of(1)))),
+                        moves.lookEvery(), moves.perBrokerMax(), moves.replacementDelay(), true, 3))),
                 () -> "c",
                 clock));
         commit(nextClaim());
@@ -683,7 +681,7 @@ class ControllerTest {
             commit(Samples.register(1, broker));
         }
         liveness.publish(Samples.live(1, 2, 3));
-        commit(new MetadataCommand.CreateTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2), List.of(2, 1))));
+        commit(Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2), List.of(2, 1))));
         long cycles = 6 * SETTINGS.cycle().toSeconds();
         for (int i = 0; i < cycles - 1; i++) {
             now = now.plus(SECOND);
@@ -707,7 +705,7 @@ class ControllerTest {
     @Test
     void replicasOfABrokerThatStaysAwayAreMadeAnew() {
         ruleWithOrders();
-        commit(new MetadataCommand.CreateTopic(1, "safe", 3, List.of(List.of(1, 2, 3))));
+        commit(Samples.createTopic(1, "safe", 3, List.of(List.of(1, 2, 3))));
         register(4);
         commit(nextProposal());
         asker.expectMessageClass(ControllerReply.BrokerRegistered.class);

@@ -16,7 +16,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -29,8 +31,8 @@ class MetadataCodecTest {
             new MetadataCommand.ClaimController(4, 2, "6f9619ff"),
             new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), Samples.broker(1)),
             new MetadataCommand.RegisterBroker(5, Optional.of("6f9619ff"), Optional.of("old"), Samples.broker(2)),
-            new MetadataCommand.CreateTopic(5, "orders", 2, List.of(List.of(1, 2), List.of(2, 1))),
-            new MetadataCommand.CreateTopic(5, "logs", 1, List.of(List.of(1)), FLUSHED_BY_OS),
+            Samples.createTopic(5, "orders", 2, List.of(List.of(1, 2), List.of(2, 1))),
+            Samples.createTopic(5, "logs", 1, List.of(List.of(1)), FLUSHED_BY_OS),
             new MetadataCommand.DeleteTopic(5, "orders", 17),
             new MetadataCommand.AlterTopic(5, "orders", 17, FLUSHED_BY_OS, List.of(List.of(2, 1))),
             new MetadataCommand.AlterTopic(5, "orders", 17, new TreeMap<>(), List.of()),
@@ -58,139 +60,58 @@ class MetadataCodecTest {
             new MetadataCommand.SetBrokerSettings(
                     5, OptionalInt.empty(), new TreeMap<>(Map.of("moves-per-broker", "2"))),
             new MetadataCommand.SetBrokerSettings(5, OptionalInt.of(2), new TreeMap<>()),
-            new MetadataCommand.SetRebalancing(5, true));
+            new MetadataCommand.SetRebalancing(5, true),
+            new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))));
 
     @Test
     void theFormatOnDiskHasNotChanged() throws IOException {
-        List<String> golden = golden();
+        List<String> golden = golden("metadata-commands-v2.jsonl");
 
         assertThat(COMMANDS.stream().map(MetadataCodec::toJson)).isEqualTo(golden);
         assertThat(golden.stream().map(MetadataCodecTest::decode)).isEqualTo(COMMANDS);
     }
 
     @Test
-    void theFormatOfASnapshotHasNotChanged() {
-        ClusterMetadata metadata = ClusterMetadata.EMPTY
-                .apply(1, new MetadataCommand.ClaimController(0, 2, "6f9619ff"))
-                .next()
-                .apply(2, new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), Samples.broker(1)))
-                .next()
-                .apply(3, new MetadataCommand.CreateTopic(1, "orders", 1, List.of(List.of(1), List.of(1))))
-                .next()
-                .apply(4, new MetadataCommand.CreateTopic(1, "logs", 1, List.of(List.of(1)), FLUSHED_BY_OS))
-                .next()
-                .apply(5, new MetadataCommand.AlterTopic(1, "orders", 3, new TreeMap<>(), List.of(List.of(1))))
-                .next();
-        String golden = "{'v':1,'clusterId':'6f9619ff','controllerEpoch':1,'controllerId':2,'brokers':{'1':"
-                + "{'brokerId':1,'directoryId':'directory-1','client':{'host':'host-1','port':9092},"
-                + "'http':{'host':'host-1','port':8558},'rack':null}},'topics':{'logs':{'name':'logs','id':4,'replicationFactor':1,"
-                + "'partitions':[[1]],'settings':{'flush.policy':'os'}},'orders':{'name':'orders','id':3,"
-                + "'replicationFactor':1,'partitions':[[1],[1],[1]],'grown':{'2':5}}},'appliedIndex':5}";
+    void theFormatOfASnapshotHasNotChanged() throws IOException {
+        ClusterMetadata metadata = Samples.cluster(Set.of(1), 1, 2);
+        for (MetadataCommand command : List.of(
+                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), Samples.withCapacity(3, 2.5)),
+                Samples.createTopic(1, "orders", 1, List.of(List.of(1), List.of(1))),
+                new MetadataCommand.AlterTopic(1, "orders", 5, FLUSHED_BY_OS, List.of(List.of(1))),
+                reassign(0, 2),
+                reassign(0, 3),
+                reassign(1, 2),
+                new MetadataCommand.CompleteReassignments(
+                        1, List.of(new MetadataCommand.PartitionReassigned("orders", 5, 1, 9))),
+                new MetadataCommand.SetBrokerState(1, 1, BrokerState.DRAINING),
+                new MetadataCommand.SetBrokerSettings(
+                        1, OptionalInt.empty(), new TreeMap<>(Map.of("moves-per-broker", "2"))),
+                new MetadataCommand.SetBrokerSettings(
+                        1, OptionalInt.of(2), new TreeMap<>(Map.of("moves-per-broker", "3"))),
+                new MetadataCommand.SetRebalancing(1, true),
+                new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(2, 3)), new TreeSet<>(List.of(1))))) {
+            metadata = Samples.apply(metadata, command);
+        }
+        metadata = metadata.applyConfiguration(metadata.appliedIndex() + 1, Set.of(1, 2), Set.of(2));
 
         Payload encoded = MetadataCodec.encodeState(metadata);
-        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8).replace('"', '\''))
-                .isEqualTo(golden);
+
+        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8))
+                .isEqualTo(String.join("", golden("metadata-snapshot-v2.json")));
         assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
         assertThat(MetadataCodec.decodeState(MetadataCodec.encodeState(ClusterMetadata.EMPTY)))
                 .isEqualTo(ClusterMetadata.EMPTY);
     }
 
-    @Test
-    void theFormatOfABrokersCapacityHasNotChanged() {
-        ClusterMetadata metadata = Samples.apply(
-                Samples.cluster(1),
-                new MetadataCommand.RegisterBroker(
-                        1, Optional.empty(), Optional.empty(), Samples.withCapacity(3, 2.5)));
-
-        Payload encoded = MetadataCodec.encodeState(metadata);
-
-        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8).replace('"', '\''))
-                .contains("'rack':null},'3':{")
-                .contains("'rack':null,'capacity':2.5}},");
-        assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
-    }
-
-    @Test
-    void theFormatOfWhatMovesHasNotChanged() {
-        ClusterMetadata metadata = Samples.cluster(1, 2);
-        metadata = Samples.apply(metadata, new MetadataCommand.SetBrokerState(1, 1, BrokerState.DRAINING));
-        metadata = Samples.apply(
-                metadata, new MetadataCommand.CreateTopic(1, "orders", 1, List.of(List.of(1), List.of(1), List.of(2))));
-        metadata = Samples.apply(
-                metadata,
-                new MetadataCommand.ReassignPartitions(
-                        1,
-                        List.of(
-                                new MetadataCommand.PartitionTarget(
-                                        "orders", 5, 0, List.of(2), ReassignmentCause.REQUESTED),
-                                new MetadataCommand.PartitionTarget(
-                                        "orders", 5, 1, List.of(2), ReassignmentCause.REQUESTED))));
-        metadata = Samples.apply(
-                metadata,
-                new MetadataCommand.CompleteReassignments(
-                        1, List.of(new MetadataCommand.PartitionReassigned("orders", 5, 1, 6))));
-
-        Payload encoded = MetadataCodec.encodeState(metadata);
-
-        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8).replace('"', '\''))
-                .contains("'draining':[1],'topics':")
-                .contains(
-                        "'partitions':[[1],[2],[2]],'reassignments':{'0':{'founders':[1],'target':[2],'cause':'REQUESTED','index':6},"
-                                + "'1':{'founders':[1],'target':null,'cause':'REQUESTED','index':6}}}},'appliedIndex':7}");
-        assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
-    }
-
-    @Test
-    void theFormatOfAMoveThatWasCancelledHasNotChanged() {
-        ClusterMetadata metadata = Samples.apply(
-                Samples.cluster(1, 2), new MetadataCommand.CreateTopic(1, "orders", 1, List.of(List.of(1))));
-        for (int target : new int[] {2, 1}) {
-            metadata = Samples.apply(
-                    metadata,
-                    new MetadataCommand.ReassignPartitions(
-                            1,
-                            List.of(new MetadataCommand.PartitionTarget(
-                                    "orders", 4, 0, List.of(target), ReassignmentCause.REQUESTED))));
-        }
-
-        Payload encoded = MetadataCodec.encodeState(metadata);
-
-        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8).replace('"', '\''))
-                .contains("'0':{'founders':[1],'target':[1],'cause':'REQUESTED','index':6,'former':[2]}");
-        assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
-    }
-
-    @Test
-    void theFormatOfSettingsOfBrokersHasNotChanged() {
-        ClusterMetadata metadata = Samples.apply(
-                Samples.apply(
-                        Samples.cluster(2),
-                        new MetadataCommand.SetBrokerSettings(
-                                1, OptionalInt.empty(), new TreeMap<>(Map.of("moves-per-broker", "2")))),
-                new MetadataCommand.SetBrokerSettings(
-                        1, OptionalInt.of(2), new TreeMap<>(Map.of("moves-per-broker", "3"))));
-
-        Payload encoded = MetadataCodec.encodeState(metadata);
-
-        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8).replace('"', '\''))
-                .endsWith(
-                        "'brokerSettings':{'byBroker':{'-1':{'moves-per-broker':'2'},'2':{'moves-per-broker':'3'}}},'appliedIndex':4}");
-        assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
-    }
-
-    @Test
-    void theFormatOfARebalanceHasNotChanged() {
-        ClusterMetadata metadata = Samples.apply(Samples.cluster(2), new MetadataCommand.SetRebalancing(1, true));
-
-        Payload encoded = MetadataCodec.encodeState(metadata);
-
-        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8).replace('"', '\''))
-                .endsWith("'topics':{},'rebalancing':true,'appliedIndex':3}");
-        assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
+    private static MetadataCommand reassign(int partition, int broker) {
+        return new MetadataCommand.ReassignPartitions(
+                1,
+                List.of(new MetadataCommand.PartitionTarget(
+                        "orders", 5, partition, List.of(broker), ReassignmentCause.REQUESTED)));
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "null", "{}", "{\"v\":1}", "{\"v\":2,\"appliedIndex\":0}"})
+    @ValueSource(strings = {"", "null", "{}", "{\"v\":2}", "{\"v\":1,\"appliedIndex\":0}"})
     void whatIsNoSnapshotIsRefused(String json) {
         Payload bytes = Payload.wrap(json.getBytes(StandardCharsets.UTF_8));
         assertThatThrownBy(() -> MetadataCodec.decodeState(bytes)).isInstanceOf(MetadataFormatException.class);
@@ -217,20 +138,20 @@ class MetadataCodecTest {
                 "17",
                 "[]",
                 "{}",
-                "{\"v\":1}",
-                "{\"v\":1,\"type\":\"rename-topic\",\"epoch\":1}",
-                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17}",
+                "{\"v\":2}",
+                "{\"v\":2,\"type\":\"rename-topic\",\"epoch\":1}",
+                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17}",
                 "{\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17}",
-                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\"}",
-                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":null}",
-                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":null,\"topicId\":17}",
-                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":\"17\"}",
-                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17.5}",
-                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17,\"force\":true}",
-                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"epoch\":6,\"name\":\"orders\",\"topicId\":17}",
-                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17} x",
-                "{\"v\":1,\"type\":\"create-topic\",\"epoch\":5,\"name\":\"a\",\"replicationFactor\":1,\"assignment\":[null]}",
-                "{\"v\":1,\"type\":\"create-topic\",\"epoch\":5,\"name\":\"a\",\"replicationFactor\":1,\"assignment\":[[null]]}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\"}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":null}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":null,\"topicId\":17}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":\"17\"}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17.5}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17,\"force\":true}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"epoch\":6,\"name\":\"orders\",\"topicId\":17}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17} x",
+                "{\"v\":2,\"type\":\"create-topic\",\"epoch\":5,\"name\":\"a\",\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\",\"settings\":{},\"replicationFactor\":1,\"assignment\":[null]}",
+                "{\"v\":2,\"type\":\"create-topic\",\"epoch\":5,\"name\":\"a\",\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\",\"settings\":{},\"replicationFactor\":1,\"assignment\":[[null]]}",
             })
     void anythingElseIsRefused(String json) {
         assertThatThrownBy(() -> decode(json)).isInstanceOf(MetadataFormatException.class);
@@ -252,8 +173,8 @@ class MetadataCodecTest {
         return MetadataCodec.decode(Payload.wrap(json.getBytes(StandardCharsets.UTF_8)));
     }
 
-    private static List<String> golden() throws IOException {
-        try (InputStream file = MetadataCodecTest.class.getResourceAsStream("metadata-commands-v1.jsonl")) {
+    private static List<String> golden(String name) throws IOException {
+        try (InputStream file = MetadataCodecTest.class.getResourceAsStream(name)) {
             return new String(Objects.requireNonNull(file).readAllBytes(), StandardCharsets.UTF_8)
                     .lines()
                     .toList();

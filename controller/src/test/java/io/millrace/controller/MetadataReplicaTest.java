@@ -22,6 +22,7 @@ import io.millrace.partition.raft.Entry;
 import io.millrace.partition.raft.EntryType;
 import io.millrace.partition.raft.LogPosition;
 import io.millrace.partition.raft.Membership;
+import io.millrace.partition.raft.MembershipCodec;
 import io.millrace.partition.raft.Message;
 import io.millrace.partition.raft.NodeId;
 import io.millrace.partition.raft.Payload;
@@ -38,12 +39,15 @@ import io.millrace.partition.replica.TimedOffset;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -68,6 +72,7 @@ class MetadataReplicaTest {
     private final TestProbe<ReplicaMessage> leader = KIT.createTestProbe();
     private final MetadataView view = new MetadataView();
     private final FakeLog log = new FakeLog();
+    private volatile Set<Integer> live = Set.of();
     private ActorRef<ReplicaMessage> replica;
     private ActorRef<RaftEvent> owner;
 
@@ -81,7 +86,7 @@ class MetadataReplicaTest {
         view.subscribe(states.getRef());
         states.receiveMessage();
         replica = KIT.spawn(MetadataReplica.create(
-                1, VOTERS, view, new FakeRouter(), this::raftMember, PROPOSALS_MAX, LOG_BYTES_MAX));
+                1, VOTERS, () -> live, view, new FakeRouter(), this::raftMember, PROPOSALS_MAX, LOG_BYTES_MAX));
         owner = spawned.receiveMessage();
         owner.tell(new RaftEvent.Started(log, 0, 0, Optional.empty()));
     }
@@ -223,6 +228,7 @@ class MetadataReplicaTest {
     @Test
     void whatIsNotCommittedIsNotApplied() {
         follow(1, 2);
+        assertThat(states.receiveMessage().metadata()).isEqualTo(ClusterMetadata.initial(VOTERS));
         log.append(1, new MetadataCommand.ClaimController(0, 2, "c"));
         owner.tell(new RaftEvent.Appended(log.entries));
         owner.tell(new RaftEvent.Truncated(1));
@@ -407,7 +413,7 @@ class MetadataReplicaTest {
         log.append(1, register(1, 7));
         owner.tell(new RaftEvent.Committed(4, true));
 
-        raft.expectMessage(new RaftCommand.SetLearners(Set.of(new NodeId(7))));
+        raft.expectMessage(members(VOTERS, Set.of(7)));
 
         BrokerRegistration again = Samples.broker(7, "directory-7");
         log.append(1, new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), again));
@@ -428,7 +434,45 @@ class MetadataReplicaTest {
         raft.expectNoMessage();
 
         owner.tell(new RaftEvent.Committed(4, true));
-        raft.expectMessage(new RaftCommand.SetLearners(Set.of(new NodeId(7), new NodeId(8))));
+        raft.expectMessage(members(VOTERS, Set.of(7, 8)));
+    }
+
+    @Test
+    void aLiveBrokerBecomesALearnerBeforeItRegisters() {
+        lead(1);
+        live = Set.of(1, 9);
+        raft.expectMessage(members(VOTERS, Set.of(9)));
+    }
+
+    @Test
+    void theLeaderPassesTheTargetVotersToRaftAndTheMetadataFollowsTheConfiguration() {
+        lead(1);
+        log.append(1, new MetadataCommand.ClaimController(0, 1, "c"));
+        owner.tell(new RaftEvent.Committed(log.append(1, register(1, 7)), true));
+        raft.expectMessage(members(VOTERS, Set.of(7)));
+
+        long target = log.append(1, new MetadataCommand.SetVoters(1, new TreeSet<>(Set.of(1, 2, 7)), new TreeSet<>()));
+        owner.tell(new RaftEvent.Committed(target, true));
+        raft.expectMessage(members(Set.of(1, 2, 7), Set.of()));
+        assertThat(view.current().quorum().voters()).isEqualTo(VOTERS);
+
+        Membership changed = new Membership(Map.of(
+                new NodeId(1), new Membership.Member(Membership.Standing.VOTER, 0),
+                new NodeId(2), new Membership.Member(Membership.Standing.RETURNING, 5),
+                new NodeId(3), new Membership.Member(Membership.Standing.LEARNER, 0),
+                new NodeId(7), new Membership.Member(Membership.Standing.VOTER, 6)));
+        long index = log.append(1, EntryType.CONFIGURATION, MembershipCodec.encode(changed));
+        owner.tell(new RaftEvent.Committed(index, true));
+        assertThat(awaitApplied(index).metadata().quorum()).satisfies(quorum -> {
+            assertThat(quorum.voters()).containsExactly(1, 2, 7);
+            assertThat(quorum.recovering()).containsExactly(2);
+        });
+    }
+
+    private static RaftCommand members(Set<Integer> voters, Set<Integer> learners) {
+        return new RaftCommand.SetMembers(
+                voters.stream().map(NodeId::new).collect(Collectors.toSet()),
+                learners.stream().map(NodeId::new).collect(Collectors.toSet()));
     }
 
     // Raft's messages, and the end.
@@ -489,21 +533,6 @@ class MetadataReplicaTest {
         outcomes.expectMessageClass(ProposalOutcome.ReplicaFailed.class);
         owner.tell(new RaftEvent.RoleChanged(Role.LEADER, 9, OptionalInt.of(1), 1));
         assertThat(view.current().appliedIndex()).isEqualTo(1);
-    }
-
-    @Test
-    void whoeverFoundsAClusterHearsWhetherThereIsOne() {
-        TestProbe<MetadataFounding.Answer> founder = KIT.createTestProbe();
-        replica.tell(new MetadataFounding.Question(founder.getRef()));
-        assertThat(founder.receiveMessage()).isEqualTo(new MetadataFounding.Answer(1, false));
-        lead(1);
-        replica.tell(new MetadataFounding.Question(founder.getRef()));
-        assertThat(founder.receiveMessage()).isEqualTo(new MetadataFounding.Answer(1, true));
-        owner.tell(new RaftEvent.Started(log, 1, 0, Optional.empty()));
-        replica.tell(new MetadataFounding.Question(founder.getRef()));
-        assertThat(founder.receiveMessage().knowsCluster())
-                .as("what it had when it started")
-                .isTrue();
     }
 
     @Test
@@ -650,7 +679,7 @@ class MetadataReplicaTest {
         long index = log.append(term, EntryType.NOOP, Payload.EMPTY);
         owner.tell(new RaftEvent.RoleChanged(Role.LEADER, term, OptionalInt.of(1), index));
         owner.tell(new RaftEvent.Committed(index, true));
-        raft.expectMessage(new RaftCommand.SetLearners(Set.of()));
+        raft.expectMessage(members(VOTERS, Set.of()));
         awaitApplied(index);
     }
 

@@ -31,12 +31,12 @@ class MoveDecisionsTest {
             TestInbox.<ControllerReply>create().getRef();
     private static final LiveBrokers ALL = live(1, 2, 3, 4);
 
-    private final ControllerDecisions decisions =
-            new ControllerDecisions(100, Set.of(1, 2, 3), Samples.configuration(() -> ControllerSettings.DEFAULT));
+    private final ControllerDecisions decisions = new ControllerDecisions(
+            100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> ControllerSettings.DEFAULT));
     /** Topic orders, 5: partitions 0 on 1, 2, 3 and 1 on 2, 3, 1. */
     private final ClusterMetadata metadata = apply(
-            cluster(1, 2, 3, 4),
-            new MetadataCommand.CreateTopic(1, "orders", 3, List.of(List.of(1, 2, 3), List.of(2, 3, 1))));
+            cluster(Set.of(1, 2, 3), 1, 2, 3, 4),
+            Samples.createTopic(1, "orders", 3, List.of(List.of(1, 2, 3), List.of(2, 3, 1))));
 
     private Decision reassign(ClusterMetadata known, boolean dryRun, ControllerCommand.Destination... to) {
         return reassign(known, false, dryRun, to);
@@ -302,22 +302,23 @@ class MoveDecisionsTest {
 
     /** Brokers 1, 2 and 3 vote on it, and who is drained is stopped next. */
     @Test
-    void aDrainThatWouldLeaveNoMajorityForTheMetadataIsRefused() {
-        ClusterMetadata empty = cluster(1, 2, 3, 4, 5);
-        assertThat(drain(empty, live(1, 2, 3, 4, 5), 2, false)).isInstanceOf(Submit.class);
-        assertThat(problem(drain(empty, live(2, 3, 4, 5), 2, false)))
-                .isEqualTo("broker 2 cannot be drained: without it, of the brokers [1, 2, 3] that vote on the cluster's"
-                        + " metadata only [3] would be left, which is no majority: start the others, or end their"
-                        + " drain, first");
+    void aVoterIsDrainedOnlyIfItIsReplacedOrAMajorityIsLeft() {
+        ClusterMetadata empty = cluster(Set.of(1, 2, 3), 1, 2, 3, 4);
+        assertThat(drain(empty, live(1, 2, 3), 2, false)).isInstanceOf(Submit.class);
+        assertThat(drain(empty, live(2, 3, 4), 2, false))
+                .as("broker 4 replaces it")
+                .isInstanceOf(Submit.class);
+        assertThat(problem(drain(empty, live(2, 3), 2, false)))
+                .contains("broker 2 cannot be drained", "only [3] of the metadata voters [1, 2, 3] would be left");
         ClusterMetadata draining = apply(empty, new MetadataCommand.SetBrokerState(1, 1, BrokerState.DRAINING));
-        assertThat(problem(drain(draining, live(1, 2, 3, 4, 5), 2, true))).contains("only [3] would be left");
-        assertThat(drain(empty, live(2, 3, 4, 5), 4, false)).as("does not vote").isInstanceOf(Submit.class);
+        assertThat(problem(drain(draining, live(1, 2, 3), 2, true))).contains("only [3]");
+        assertThat(drain(empty, live(2, 3, 4), 4, false)).as("does not vote").isInstanceOf(Submit.class);
     }
 
     @Test
     void ofManyPartitionsThatCannotBeMovedTheFirstAreNamed() {
         ClusterMetadata many =
-                apply(metadata, new MetadataCommand.CreateTopic(1, "pairs", 2, Collections.nCopies(60, List.of(3, 1))));
+                apply(metadata, Samples.createTopic(1, "pairs", 2, Collections.nCopies(60, List.of(3, 1))));
         assertThat(problem(drain(many, live(1, 3), 3, false)))
                 .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: 3 replicas, and no other broker for"
                         + " that on broker 3; pairs-0, pairs-1, pairs-2 and 57 more: 2 replicas, and no other"
@@ -340,7 +341,7 @@ class MoveDecisionsTest {
 
     @Test
     void onlyABrokerThatIsEmptyStoppedAndNoVoterIsGivenUp() {
-        assertThat(problem(unregister(metadata, live(1, 2, 4), 3))).contains("votes on the cluster's metadata");
+        assertThat(problem(unregister(metadata, live(1, 2, 4), 3))).contains("is a metadata voter");
         assertThat(problem(unregister(metadata, ALL, 4))).contains("is running");
         ClusterMetadata moving =
                 apply(metadata, ((Submit) reassign(metadata, false, to("orders", 0, 1, 2, 4))).command());

@@ -31,11 +31,11 @@ class MovePlanTest {
     private static final long WRITTEN = 20 << 20;
     private static final long KEPT = 20L << 30;
 
-    private final ControllerDecisions decisions =
-            new ControllerDecisions(100, Set.of(1, 2, 3), Samples.configuration(() -> ControllerSettings.DEFAULT));
+    private final ControllerDecisions decisions = new ControllerDecisions(
+            100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> ControllerSettings.DEFAULT));
     /** Topic orders: partition 0, which has all the load, on 1 and 2, partition 1 on 2 and 3. */
-    private final ClusterMetadata metadata = apply(
-            cluster(1, 2, 3), new MetadataCommand.CreateTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(2, 3))));
+    private final ClusterMetadata metadata =
+            apply(cluster(1, 2, 3), Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(2, 3))));
 
     private ControllerReply.MovePlan planned(ControllerCommand.Request request, ClusterMetadata known) {
         ControllerDecisions.Answer answer =

@@ -26,6 +26,15 @@ class MutatedClusterTest {
 
     static final List<Mutant> MUTANTS = List.of(
             new Mutant(
+                    "a broker is not a learner until it has registered",
+                    List.of(new Patch("io.millrace.controller.MetadataReplica", "learners.addAll(liveBrokers);", ""))),
+            new Mutant(
+                    "a surplus voter is never demoted",
+                    List.of(new Patch(
+                            "io.millrace.partition.raft.Relocation",
+                            "if (!isOneTooMany()) {",
+                            "if (!isOneTooMany() || keepsLearners) {"))),
+            new Mutant(
                     "commands of a controller that was superseded are applied",
                     List.of(
                             new Patch(

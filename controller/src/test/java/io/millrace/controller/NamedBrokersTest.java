@@ -14,7 +14,6 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
@@ -24,8 +23,8 @@ class NamedBrokersTest {
             TestInbox.<ControllerReply>create().getRef();
     private static final int LIMIT = 5;
 
-    private final ControllerDecisions decisions =
-            new ControllerDecisions(LIMIT, Set.of(), Samples.configuration(() -> ControllerSettings.DEFAULT));
+    private final ControllerDecisions decisions = new ControllerDecisions(
+            LIMIT, () -> Samples.TOPIC_UUID, Samples.configuration(() -> ControllerSettings.DEFAULT));
     private ClusterMetadata metadata = cluster(1, 2, 3, 4);
     private LiveBrokers live = live(1, 2, 3, 4);
 
@@ -54,7 +53,7 @@ class NamedBrokersTest {
     void partitionsAreWhereTheyAreSaidToBeHoweverUneven() {
         List<List<Integer>> named = List.of(List.of(3, 1), List.of(3, 1));
 
-        MetadataCommand created = new MetadataCommand.CreateTopic(1, "orders", 2, named, new TreeMap<>());
+        MetadataCommand created = Samples.createTopic(1, "orders", 2, named, new TreeMap<>());
         assertThat(command(create(0, 0, named))).isEqualTo(created);
         assertThat(command(create(2, 2, named))).isEqualTo(created);
     }
@@ -103,7 +102,7 @@ class NamedBrokersTest {
 
     @Test
     void partitionsThatAreAddedGoWhereTheyAreSaidTo() {
-        metadata = apply(metadata, new MetadataCommand.CreateTopic(1, "orders", 2, List.of(List.of(1, 2))));
+        metadata = apply(metadata, Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2))));
         TopicMetadata before = metadata.topic("orders").orElseThrow();
         List<List<Integer>> named = List.of(List.of(3, 4), List.of(3, 1));
 
@@ -121,8 +120,7 @@ class NamedBrokersTest {
 
     @Test
     void brokersAreNamedForNewPartitionsOnly() {
-        metadata =
-                apply(metadata, new MetadataCommand.CreateTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2))));
+        metadata = apply(metadata, Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2))));
         assertThat(problem(grow(1, List.of(List.of(3, 1)))))
                 .isEqualTo("brokers are named for new partitions, which begin with 2; those that there are can be"
                         + " reassigned");
@@ -132,7 +130,7 @@ class NamedBrokersTest {
 
     @Test
     void partitionsThatAreAddedAreCheckedAsOthersAre() {
-        metadata = apply(metadata, new MetadataCommand.CreateTopic(1, "orders", 2, List.of(List.of(1, 2))));
+        metadata = apply(metadata, Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2))));
         assertThat(problem(grow(0, List.of(List.of(3, 4)))))
                 .isEqualTo("brokers are named for 1 partition, and none is new");
         assertThat(problem(grow(2, List.of(List.of(3))))).isEqualTo("partition 1 has 1 replicas, not 2");

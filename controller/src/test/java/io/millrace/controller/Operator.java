@@ -52,6 +52,16 @@ final class Operator {
         };
     }
 
+    /** A request to add or remove a metadata voter. It leaves at least {@code replicasMin} voters. */
+    Optional<ControllerCommand.Request> changeVoter(ClusterMetadata metadata) {
+        int broker = 1 + random.nextInt(Math.max(1, metadata.brokers().size()));
+        boolean isVoter = metadata.quorum().target().contains(broker);
+        // Requests can queue up, so with a minimum, only two fixed brokers are ever removed.
+        return isVoter && replicasMin > 1 && broker > 2
+                ? Optional.empty()
+                : Optional.of(new ControllerCommand.SetVoter(broker, !isVoter, TIMEOUT_MILLIS, NoReplies.REF));
+    }
+
     private String someTopic() {
         return "topic-" + random.nextInt(TOPICS);
     }

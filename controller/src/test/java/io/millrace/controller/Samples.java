@@ -5,17 +5,36 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.function.Supplier;
 
 /** Brokers and clusters that tests start from. */
 public final class Samples {
+    public static final UUID TOPIC_UUID = UUID.fromString("0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e");
+
     private Samples() {}
+
+    public static MetadataCommand.CreateTopic createTopic(
+            long epoch, String name, int replicationFactor, List<List<Integer>> assignment) {
+        return createTopic(epoch, name, replicationFactor, assignment, new TreeMap<>());
+    }
+
+    public static MetadataCommand.CreateTopic createTopic(
+            long epoch,
+            String name,
+            int replicationFactor,
+            List<List<Integer>> assignment,
+            NavigableMap<String, String> settings) {
+        return new MetadataCommand.CreateTopic(epoch, name, TOPIC_UUID, replicationFactor, assignment, settings);
+    }
 
     public static BrokerRegistration broker(int id) {
         return broker(id, "directory-" + id);
@@ -41,7 +60,13 @@ public final class Samples {
 
     /** Cluster {@code c}, ruled in epoch 1 from broker 1, with these brokers. */
     public static ClusterMetadata cluster(int... brokers) {
-        ClusterMetadata metadata = apply(ClusterMetadata.EMPTY, new MetadataCommand.ClaimController(0, 1, "c"));
+        return cluster(Set.of(), brokers);
+    }
+
+    /** The same, bootstrapped with these metadata voters. */
+    public static ClusterMetadata cluster(Set<Integer> voters, int... brokers) {
+        ClusterMetadata metadata =
+                apply(ClusterMetadata.initial(voters), new MetadataCommand.ClaimController(0, 1, "c"));
         for (int broker : brokers) {
             metadata = apply(metadata, register(1, broker));
         }
@@ -83,8 +108,7 @@ public final class Samples {
     /** These brokers, each as the member {@code member-<id>}. */
     public static LiveBrokers live(int... brokers) {
         NavigableMap<Integer, NavigableSet<String>> members = new TreeMap<>();
-        Arrays.stream(brokers)
-                .forEach(broker -> members.put(broker, new TreeSet<>(java.util.Set.of("member-" + broker))));
+        Arrays.stream(brokers).forEach(broker -> members.put(broker, new TreeSet<>(Set.of("member-" + broker))));
         return new LiveBrokers(members);
     }
 }

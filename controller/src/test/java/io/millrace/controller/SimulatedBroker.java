@@ -14,7 +14,6 @@ import io.millrace.partition.sim.SimulatedGroup;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -95,7 +94,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         boolean again = nowMillis() - againMillis >= AGAIN_MILLIS;
         if (again) {
             againMillis = nowMillis();
-            learners();
+            updateMembers();
         }
         if (caughtUp) {
             replicas();
@@ -133,10 +132,9 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         return Samples.live(reachable().stream().mapToInt(broker -> broker).toArray());
     }
 
-    /** Where the controller runs, as far as can be seen from here: of those that vote on the metadata, on the one that has been up for longest. */
+    /** Where the controller runs, as far as can be seen from here: on the broker that has been up for longest. */
     private Optional<Integer> controllerAt() {
         return reachable().stream()
-                .filter(SimulatedController.METADATA_VOTERS::contains)
                 .min(Comparator.<Integer>comparingLong(brokers::startedMicros)
                         .thenComparing(Comparator.naturalOrder()));
     }
@@ -149,7 +147,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         if (!controllerAt().equals(Optional.of(id))) {
             controller = null;
         } else if (controller == null) {
-            controller = new SimulatedController(this, cluster.nextController());
+            controller = new SimulatedController(this, cluster.nextController(), cluster.quorumSize());
         }
         if (controller != null) {
             controller.tick();
@@ -187,11 +185,9 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         caughtUp |= knowsAll;
     }
 
-    private void learners() {
+    private void updateMembers() {
         if (group.isServedBy(id)) {
-            Set<Integer> learners = new HashSet<>(metadata.brokers().keySet());
-            learners.removeAll(SimulatedController.METADATA_VOTERS);
-            group.tellLearners(id, learners);
+            group.setMembers(id, metadata.quorum().target(), MetadataReplica.learners(metadata, reachable()));
         }
     }
 

@@ -23,9 +23,7 @@ import java.util.TreeMap;
  * proposes one command after the other. Ends with its broker, or before.
  */
 final class SimulatedController {
-    static final Set<Integer> METADATA_VOTERS = Set.of(1, 2, 3);
-    static final ControllerSettings SETTINGS = ControllerSettings.DEFAULT.withMoves(
-            new ControllerSettings.Moves(Duration.ofMillis(500), 3, Duration.ofSeconds(8), false, METADATA_VOTERS));
+
     private static final long ANSWER_MILLIS_MAX = 1_500;
     private static final long DEPOSED_MILLIS = 3_000;
     private static final long CYCLE_MILLIS = 2_000;
@@ -40,10 +38,10 @@ final class SimulatedController {
 
     private final SimulatedBroker broker;
     private final String name;
-    private final ControllerDecisions decisions =
-            new ControllerDecisions(100, METADATA_VOTERS, Samples.configuration(() -> SETTINGS));
+    private final ControllerSettings settings;
+    private final ControllerDecisions decisions;
     private final AbsentBrokers absent = new AbsentBrokers();
-    private final ReplicaBalance balance = new ReplicaBalance(SETTINGS::moves);
+    private final ReplicaBalance balance;
     private final Deque<ControllerCommand.Request> waiting = new ArrayDeque<>();
 
     private final NavigableMap<Integer, LoadReport> reports = new TreeMap<>();
@@ -65,7 +63,11 @@ final class SimulatedController {
     private long cycleMillis;
 
     /** @param life tells it from others on that broker */
-    SimulatedController(SimulatedBroker broker, long life) {
+    SimulatedController(SimulatedBroker broker, long life, int quorumSize) {
+        this.settings = ControllerSettings.DEFAULT.withMoves(
+                new ControllerSettings.Moves(Duration.ofMillis(500), 3, Duration.ofSeconds(8), false, quorumSize));
+        this.decisions = new ControllerDecisions(100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> settings));
+        this.balance = new ReplicaBalance(settings::moves);
         this.broker = broker;
         this.name = "controller " + broker.id() + "." + life;
     }
@@ -102,10 +104,10 @@ final class SimulatedController {
 
     private void rule(ClusterMetadata metadata, long now) {
         LiveBrokers live = broker.live();
-        boolean looks = now - lookedMillis >= SETTINGS.moves().lookEvery().toMillis();
+        boolean looks = now - lookedMillis >= settings.moves().lookEvery().toMillis();
         if (looks) {
             lookedMillis = now;
-            absent.look(metadata.brokers().keySet(), live.ids(), now);
+            absent.look(metadata.knownBrokers(), live.ids(), now);
         }
         if (now - cycleMillis >= CYCLE_MILLIS && metadata.controllerEpoch() == epoch) {
             cycleMillis = now;
@@ -125,8 +127,8 @@ final class SimulatedController {
             }
         } else if (looks) {
             Set<Integer> lost =
-                    absent.awayFor(SETTINGS.moves().replacementDelay().toMillis());
-            UnaskedMoves.next(metadata, live, lost, SETTINGS.moves(), balance)
+                    absent.awayFor(settings.moves().replacementDelay().toMillis());
+            UnaskedMoves.next(metadata, live, lost, settings.moves(), balance)
                     .ifPresent(step -> propose(step.command()));
         }
     }

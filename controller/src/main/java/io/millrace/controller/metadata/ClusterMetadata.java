@@ -9,6 +9,7 @@ import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
@@ -16,7 +17,7 @@ import java.util.TreeSet;
  * All that the cluster knows of itself after the log entry {@code appliedIndex}. An immutable value: replicas that have
  * applied the same entries are equal.
  *
- * @param clusterId made up by the first controller; empty before
+ * @param clusterId chosen at bootstrap and recorded by the first controller; empty before
  * @param controllerEpoch counts the controllers that have ruled; 0: none yet
  * @param controllerId the broker that the current one runs on
  * @param brokers all that are registered, by id, whether they are up or not
@@ -24,6 +25,7 @@ import java.util.TreeSet;
  * @param topics by name
  * @param brokerSettings those that are changed while brokers run
  * @param rebalancing whether replicas are being moved to even out what brokers carry; if not, what was begun for that is undone
+ * @param quorum the voters of the metadata group
  */
 public record ClusterMetadata(
         Optional<String> clusterId,
@@ -34,6 +36,7 @@ public record ClusterMetadata(
         NavigableMap<String, TopicMetadata> topics,
         DynamicSettings brokerSettings,
         boolean rebalancing,
+        MetadataQuorum quorum,
         long appliedIndex) {
 
     /** No topic has more, whatever a controller's settings allow. All replicas must agree on it: never lower it. */
@@ -69,7 +72,13 @@ public record ClusterMetadata(
                 topics,
                 DynamicSettings.NONE,
                 false,
+                MetadataQuorum.UNKNOWN,
                 appliedIndex);
+    }
+
+    /** The metadata before the first log entry of a cluster that was bootstrapped with these voters. */
+    public static ClusterMetadata initial(Set<Integer> voters) {
+        return EMPTY.withQuorum(MetadataQuorum.of(voters));
     }
 
     public Optional<TopicMetadata> topic(String name) {
@@ -95,6 +104,13 @@ public record ClusterMetadata(
 
     public BrokerState stateOf(int brokerId) {
         return draining.contains(brokerId) ? BrokerState.DRAINING : BrokerState.ACTIVE;
+    }
+
+    /** The registered brokers, and any initial voters that have never registered. */
+    public NavigableSet<Integer> knownBrokers() {
+        NavigableSet<Integer> known = new TreeSet<>(brokers.keySet());
+        known.addAll(quorum.voters());
+        return known;
     }
 
     /** The brokers that may be given replicas, up or not. */
@@ -154,7 +170,20 @@ public record ClusterMetadata(
         if (command instanceof MetadataCommand.SetRebalancing set) {
             return here.setRebalancing(set);
         }
+        if (command instanceof MetadataCommand.SetVoters set) {
+            return here.setVoters(set);
+        }
         throw new IllegalStateException("no rule for " + command);
+    }
+
+    /**
+     * The metadata after a Raft configuration entry of the metadata group, which must be the next entry.
+     *
+     * @param voters includes {@code recovering}
+     * @throws IllegalStateException if {@code index} does not follow {@link #appliedIndex()}
+     */
+    public ClusterMetadata applyConfiguration(long index, Set<Integer> voters, Set<Integer> recovering) {
+        return skip(index).withQuorum(quorum.withVoters(voters, recovering));
     }
 
     /**
@@ -176,6 +205,7 @@ public record ClusterMetadata(
                 topics,
                 brokerSettings,
                 rebalancing,
+                quorum,
                 index);
     }
 
@@ -197,6 +227,7 @@ public record ClusterMetadata(
                         topics,
                         brokerSettings,
                         rebalancing,
+                        quorum,
                         appliedIndex),
                 new MetadataResult.Claimed(epoch, id));
     }
@@ -236,7 +267,12 @@ public record ClusterMetadata(
             return refuse(new MetadataResult.Invalid(problem.get()));
         }
         TopicMetadata topic = new TopicMetadata(
-                command.name(), appliedIndex, command.replicationFactor(), command.assignment(), command.settings());
+                command.name(),
+                appliedIndex,
+                command.uuid(),
+                command.replicationFactor(),
+                command.assignment(),
+                command.settings());
         return new Applied(with(topic), new MetadataResult.TopicCreated(topic));
     }
 
@@ -329,12 +365,29 @@ public record ClusterMetadata(
         if (replicasOn(command.brokerId()) > 0) {
             return refuse(new MetadataResult.Invalid("broker " + command.brokerId() + " holds replicas"));
         }
+        if (quorum.includes(command.brokerId())) {
+            return refuse(new MetadataResult.Invalid("broker " + command.brokerId() + " is a metadata voter"));
+        }
         NavigableMap<Integer, BrokerRegistration> after = new TreeMap<>(brokers);
         after.remove(command.brokerId());
         NavigableSet<Integer> drained = new TreeSet<>(draining);
         drained.remove(command.brokerId());
         DynamicSettings left = brokerSettings.with(OptionalInt.of(command.brokerId()), new TreeMap<>());
-        return new Applied(withBrokers(after, drained).withSettings(left), new MetadataResult.Changed(1));
+        NavigableSet<Integer> excluded = new TreeSet<>(quorum.excluded());
+        excluded.remove(command.brokerId());
+        return new Applied(
+                withBrokers(after, drained).withSettings(left).withQuorum(quorum.withTarget(quorum.target(), excluded)),
+                new MetadataResult.Changed(1));
+    }
+
+    private Applied setVoters(MetadataCommand.SetVoters command) {
+        boolean allKnown = command.target().stream().allMatch(id -> brokers.containsKey(id) || quorum.includes(id));
+        if (command.target().isEmpty() || !allKnown) {
+            return refuse(new MetadataResult.Invalid(
+                    "the metadata voters must be one or more registered brokers, not " + command.target()));
+        }
+        return new Applied(
+                withQuorum(quorum.withTarget(command.target(), command.excluded())), new MetadataResult.Changed(1));
     }
 
     private Applied setSettings(MetadataCommand.SetBrokerSettings command) {
@@ -357,6 +410,7 @@ public record ClusterMetadata(
                 topics,
                 brokerSettings,
                 command.rebalancing(),
+                quorum,
                 appliedIndex);
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
     }
@@ -428,6 +482,7 @@ public record ClusterMetadata(
                 after,
                 brokerSettings,
                 rebalancing,
+                quorum,
                 appliedIndex);
     }
 
@@ -442,12 +497,36 @@ public record ClusterMetadata(
                 topics,
                 brokerSettings,
                 rebalancing,
+                quorum,
                 appliedIndex);
     }
 
     private ClusterMetadata withSettings(DynamicSettings after) {
         return new ClusterMetadata(
-                clusterId, controllerEpoch, controllerId, brokers, draining, topics, after, rebalancing, appliedIndex);
+                clusterId,
+                controllerEpoch,
+                controllerId,
+                brokers,
+                draining,
+                topics,
+                after,
+                rebalancing,
+                quorum,
+                appliedIndex);
+    }
+
+    private ClusterMetadata withQuorum(MetadataQuorum after) {
+        return new ClusterMetadata(
+                clusterId,
+                controllerEpoch,
+                controllerId,
+                brokers,
+                draining,
+                topics,
+                brokerSettings,
+                rebalancing,
+                after,
+                appliedIndex);
     }
 
     private Applied refuse(MetadataResult refusal) {

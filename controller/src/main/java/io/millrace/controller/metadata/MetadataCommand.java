@@ -3,9 +3,12 @@ package io.millrace.controller.metadata;
 import java.util.Collections;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
 
 /** A change of the cluster's metadata, as it stands in the log of the group {@code __metadata}. */
 public sealed interface MetadataCommand {
@@ -35,12 +38,14 @@ public sealed interface MetadataCommand {
     /**
      * A new topic.
      *
+     * @param uuid random, chosen by the controller
      * @param assignment for each partition, in order, the brokers that shall hold it, the preferred leader first
      * @param settings of its own, as {@link TopicSettings} reads them
      */
     record CreateTopic(
             long epoch,
             String name,
+            UUID uuid,
             int replicationFactor,
             List<List<Integer>> assignment,
             NavigableMap<String, String> settings)
@@ -48,11 +53,6 @@ public sealed interface MetadataCommand {
         public CreateTopic {
             assignment = assignment.stream().map(List::copyOf).toList();
             settings = Collections.unmodifiableNavigableMap(new TreeMap<>(settings));
-        }
-
-        /** With no settings of its own. */
-        public CreateTopic(long epoch, String name, int replicationFactor, List<List<Integer>> assignment) {
-            this(epoch, name, replicationFactor, assignment, new TreeMap<>());
         }
     }
 
@@ -141,4 +141,13 @@ public sealed interface MetadataCommand {
 
     /** A broker leaves for good; only one that holds nothing. */
     record UnregisterBroker(long epoch, int brokerId) implements MetadataCommand {}
+
+    /** Sets {@link MetadataQuorum#target} and {@link MetadataQuorum#excluded}. */
+    record SetVoters(long epoch, NavigableSet<Integer> target, NavigableSet<Integer> excluded)
+            implements MetadataCommand {
+        public SetVoters {
+            target = Collections.unmodifiableNavigableSet(new TreeSet<>(target));
+            excluded = Collections.unmodifiableNavigableSet(new TreeSet<>(excluded));
+        }
+    }
 }

@@ -9,5 +9,7 @@ public enum ReassignmentCause {
     /** One of its brokers has been away for too long. If it comes back before the move is done, that is undone. */
     LOSS,
     /** Brokers carried unequal shares. */
-    BALANCE
+    BALANCE,
+    /** An internal topic had fewer than three replicas, and the cluster has grown. */
+    GROWTH
 }

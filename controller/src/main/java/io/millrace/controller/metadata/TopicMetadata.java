@@ -1,5 +1,6 @@
 package io.millrace.controller.metadata;
 
+import io.millrace.protocol.TopicName;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -9,12 +10,14 @@ import java.util.NavigableSet;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.stream.IntStream;
 
 /**
  * A topic and where its partitions are.
  *
- * @param id the index of the log entry that created it, and so never used again, not even for a topic of the same name
+ * @param id the index of the log entry that created it: a compact key that is unique within this cluster
+ * @param uuid the topic's identity: random, and so unique across clusters (KIP-516)
  * @param partitions for each partition, in order, the brokers that hold a replica, the preferred leader first
  * @param settings as they were given; {@link TopicSettings} says what they mean
  * @param grown where partitions were added later: the first of them, and the index of the log entry that did it
@@ -23,6 +26,7 @@ import java.util.stream.IntStream;
 public record TopicMetadata(
         String name,
         long id,
+        UUID uuid,
         int replicationFactor,
         List<List<Integer>> partitions,
         NavigableMap<String, String> settings,
@@ -39,15 +43,16 @@ public record TopicMetadata(
     public TopicMetadata(
             String name,
             long id,
+            UUID uuid,
             int replicationFactor,
             List<List<Integer>> partitions,
             NavigableMap<String, String> settings) {
-        this(name, id, replicationFactor, partitions, settings, new TreeMap<>(), new TreeMap<>());
+        this(name, id, uuid, replicationFactor, partitions, settings, new TreeMap<>(), new TreeMap<>());
     }
 
     /** As it is created, with no settings of its own. */
-    public TopicMetadata(String name, long id, int replicationFactor, List<List<Integer>> partitions) {
-        this(name, id, replicationFactor, partitions, new TreeMap<>());
+    public TopicMetadata(String name, long id, UUID uuid, int replicationFactor, List<List<Integer>> partitions) {
+        this(name, id, uuid, replicationFactor, partitions, new TreeMap<>());
     }
 
     /**
@@ -62,13 +67,18 @@ public record TopicMetadata(
         if (!added.isEmpty()) {
             growth.put(partitions.size(), index);
         }
-        return new TopicMetadata(name, id, replicationFactor, all, newSettings, growth, reassignments);
+        return new TopicMetadata(name, id, uuid, replicationFactor, all, newSettings, growth, reassignments);
     }
 
     /** The index of the log entry that made this partition. */
     public long createdAt(int partition) {
         Map.Entry<Integer, Long> growth = grown.floorEntry(partition);
         return growth == null ? id : growth.getValue();
+    }
+
+    /** Whether the cluster itself owns this topic, as it does {@code __groups}. */
+    public boolean isInternal() {
+        return TopicName.isInternal(name);
     }
 
     public int partitionCount() {
@@ -164,7 +174,7 @@ public record TopicMetadata(
                             index,
                             former(holders, known, wish.target())));
         }
-        return new TopicMetadata(name, id, replicationFactor, partitions, settings, grown, after);
+        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, grown, after);
     }
 
     /** Those that shall hold it no more if {@code target} is to, and may do so by now. */
@@ -189,6 +199,7 @@ public record TopicMetadata(
         return new TopicMetadata(
                         name,
                         id,
+                        uuid,
                         alike ? moved.get(0).size() : replicationFactor,
                         moved,
                         settings,
@@ -201,6 +212,6 @@ public record TopicMetadata(
     private TopicMetadata withReassignment(int partition, Reassignment reassignment) {
         NavigableMap<Integer, Reassignment> after = new TreeMap<>(reassignments);
         after.put(partition, reassignment);
-        return new TopicMetadata(name, id, replicationFactor, partitions, settings, grown, after);
+        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, grown, after);
     }
 }

@@ -25,7 +25,7 @@ import java.util.TreeSet;
  * preferred leaders. The same metadata and brokers give the same moves.
  *
  * <p>What is under way to a broker that must be left as well goes somewhere else; what was begun because of a broker that is
- * back now, or not drained any more, goes back.
+ * back now, or not drained any more, goes back. Internal topics grow to three replicas once there are three brokers.
  */
 public final class ReplicaMoves {
     /**
@@ -42,6 +42,7 @@ public final class ReplicaMoves {
     /** @param why the same words for all partitions with the same reason */
     public record Stuck(String partition, String why) {}
 
+    private static final int INTERNAL_REPLICAS = 3;
     private static final String REPLACES = ", which changes a move that somebody asked for";
 
     private final ClusterMetadata metadata;
@@ -203,7 +204,24 @@ public final class ReplicaMoves {
                     topic.reassignment(partition).orElseThrow().cause();
             String what = cause == ReassignmentCause.LOSS ? " back" : " not drained any more";
             add(topic, partition, topic.replicas(partition), cause, brokers(returned) + what);
+        } else if (shouldGrow(topic, partition)) {
+            add(
+                    topic,
+                    partition,
+                    resized(topic.wanted(partition), INTERNAL_REPLICAS),
+                    ReassignmentCause.GROWTH,
+                    "an internal topic needs " + INTERNAL_REPLICAS + " replicas");
         }
+    }
+
+    /** An internal topic goes from one replica directly to three, because two replicas tolerate no failure. */
+    private boolean shouldGrow(TopicMetadata topic, int partition) {
+        List<Integer> current = topic.replicas(partition);
+        return topic.isInternal()
+                && topic.target(partition).isEmpty()
+                && current.size() < INTERNAL_REPLICAS
+                && candidates.size() >= INTERNAL_REPLICAS
+                && hasMajority(current, alive);
     }
 
     private boolean mustBeLeft(int broker) {

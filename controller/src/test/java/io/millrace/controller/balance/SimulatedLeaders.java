@@ -2,7 +2,6 @@ package io.millrace.controller.balance;
 
 import io.millrace.controller.Samples;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.Placement;
 import io.millrace.controller.placement.ReplicaWeights;
@@ -35,7 +34,7 @@ public final class SimulatedLeaders {
         alive = new TreeSet<>(registered.brokers().keySet());
         metadata = Samples.apply(
                 registered,
-                new MetadataCommand.CreateTopic(
+                Samples.createTopic(
                         1,
                         TOPIC,
                         replicationFactor,

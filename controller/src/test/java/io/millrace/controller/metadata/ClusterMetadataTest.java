@@ -7,12 +7,14 @@ import static io.millrace.controller.Samples.register;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.controller.Samples;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -63,7 +65,7 @@ class ClusterMetadataTest {
                         MetadataCommand.RegisterBroker.class,
                         epoch -> register(epoch, 4),
                         MetadataCommand.CreateTopic.class,
-                        epoch -> new MetadataCommand.CreateTopic(epoch, "new", 1, List.of(List.of(1))),
+                        epoch -> Samples.createTopic(epoch, "new", 1, List.of(List.of(1))),
                         MetadataCommand.AlterTopic.class,
                         epoch -> new MetadataCommand.AlterTopic(
                                 epoch, "orders", 5, new TreeMap<>(Map.of("flush.policy", "os")), List.of()),
@@ -86,7 +88,8 @@ class ClusterMetadataTest {
                 all,
                 Stream.of(
                         settings(OptionalInt.of(2), Map.of("moves-per-broker", "3")),
-                        new MetadataCommand.SetRebalancing(1, true)));
+                        new MetadataCommand.SetRebalancing(1, true),
+                        new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
     }
 
     private static MetadataCommand settings(OptionalInt broker, Map<String, String> settings) {
@@ -126,9 +129,7 @@ class ClusterMetadataTest {
     }
 
     private static ClusterMetadata clusterWithOrders() {
-        return apply(
-                cluster(1, 2, 3),
-                new MetadataCommand.CreateTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(3, 1))));
+        return apply(cluster(1, 2, 3), Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(3, 1))));
     }
 
     @Test
@@ -158,8 +159,8 @@ class ClusterMetadataTest {
         ClusterMetadata metadata = clusterWithOrders();
 
         assertThat(metadata.topic("orders"))
-                .contains(new TopicMetadata("orders", 5, 2, List.of(List.of(1, 2), List.of(3, 1))));
-        assertThat(metadata.apply(6, new MetadataCommand.CreateTopic(1, "orders", 1, List.of(List.of(1))))
+                .contains(new TopicMetadata("orders", 5, Samples.TOPIC_UUID, 2, List.of(List.of(1, 2), List.of(3, 1))));
+        assertThat(metadata.apply(6, Samples.createTopic(1, "orders", 1, List.of(List.of(1))))
                         .result())
                 .isEqualTo(new MetadataResult.TopicExists("orders"));
     }
@@ -214,7 +215,7 @@ class ClusterMetadataTest {
     @Test
     void aTopicCreatedAgainHasAnotherId() {
         ClusterMetadata deleted = apply(clusterWithOrders(), new MetadataCommand.DeleteTopic(1, "orders", 5));
-        ClusterMetadata again = apply(deleted, new MetadataCommand.CreateTopic(1, "orders", 1, List.of(List.of(1))));
+        ClusterMetadata again = apply(deleted, Samples.createTopic(1, "orders", 1, List.of(List.of(1))));
 
         assertThat(deleted.topics()).isEmpty();
         assertThat(again.topic("orders").orElseThrow().id()).isEqualTo(7);
@@ -382,14 +383,14 @@ class ClusterMetadataTest {
         Endpoint nowhere = new Endpoint(" ", 9092);
         Endpoint noPort = new Endpoint("host", 0);
         return Stream.of(
-                new MetadataCommand.CreateTopic(1, "a/b", 1, List.of(List.of(1))),
-                new MetadataCommand.CreateTopic(1, "none", 1, List.of()),
-                new MetadataCommand.CreateTopic(
+                Samples.createTopic(1, "a/b", 1, List.of(List.of(1))),
+                Samples.createTopic(1, "none", 1, List.of()),
+                Samples.createTopic(
                         1, "many", 1, Collections.nCopies(ClusterMetadata.PARTITIONS_PER_TOPIC_MAX + 1, List.of(1))),
-                new MetadataCommand.CreateTopic(1, "empty", 0, List.of(List.of())),
-                new MetadataCommand.CreateTopic(1, "short", 2, List.of(List.of(1, 2), List.of(1))),
-                new MetadataCommand.CreateTopic(1, "twice", 2, List.of(List.of(1, 1))),
-                new MetadataCommand.CreateTopic(1, "stranger", 1, List.of(List.of(9))),
+                Samples.createTopic(1, "empty", 0, List.of(List.of())),
+                Samples.createTopic(1, "short", 2, List.of(List.of(1, 2), List.of(1))),
+                Samples.createTopic(1, "twice", 2, List.of(List.of(1, 1))),
+                Samples.createTopic(1, "stranger", 1, List.of(List.of(9))),
                 new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker(-1)),
                 new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker(4, "")),
                 new MetadataCommand.RegisterBroker(

@@ -4,6 +4,7 @@ import static io.millrace.controller.Samples.broker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.MetadataCodec;
+import io.millrace.controller.Samples;
 import io.millrace.partition.raft.Payload;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -15,6 +16,7 @@ import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.statistics.Statistics;
@@ -39,7 +41,7 @@ class MetadataHistoryTest {
             List<String> names = List.of("a", "b", "c");
             String name = names.get(random.nextInt(names.size()));
             int broker = random.nextInt(5);
-            return switch (random.nextInt(45)) {
+            return switch (random.nextInt(47)) {
                 case 0 -> new MetadataCommand.ClaimController(known.controllerEpoch(), brokerId, "id-" + brokerId);
                 case 1, 2, 3, 4, 5, 6, 7, 8 ->
                     new MetadataCommand.RegisterBroker(
@@ -68,9 +70,10 @@ class MetadataHistoryTest {
                             epoch,
                             random.nextBoolean() ? OptionalInt.empty() : OptionalInt.of(broker),
                             new TreeMap<>(Map.of("moves-per-broker", "" + random.nextInt(3))));
+                case 45, 46 -> new MetadataCommand.SetVoters(epoch, new TreeSet<>(List.of(broker)), new TreeSet<>());
                 case 43, 44 -> new MetadataCommand.SetRebalancing(epoch, random.nextBoolean());
                 default ->
-                    new MetadataCommand.CreateTopic(
+                    Samples.createTopic(
                             epoch, name, 1, List.of(List.of(random.nextInt(5)), List.of(random.nextInt(5))));
             };
         }

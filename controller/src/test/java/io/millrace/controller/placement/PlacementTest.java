@@ -6,6 +6,7 @@ import static io.millrace.controller.Samples.withCapacity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.controller.Samples;
 import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.balance.Situation;
 import io.millrace.controller.metadata.BrokerRegistration;
@@ -288,7 +289,7 @@ class PlacementTest {
             ClusterMetadata metadata, String name, Collection<Integer> alive, int partitions, int replicationFactor) {
         return apply(
                 metadata,
-                new MetadataCommand.CreateTopic(
+                Samples.createTopic(
                         1,
                         name,
                         replicationFactor,

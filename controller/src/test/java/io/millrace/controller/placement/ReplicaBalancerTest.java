@@ -6,6 +6,7 @@ import static io.millrace.controller.Samples.register;
 import static io.millrace.controller.Samples.withCapacity;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.controller.Samples;
 import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.metadata.BrokerRegistration;
@@ -38,7 +39,7 @@ class ReplicaBalancerTest {
             ClusterMetadata metadata, String name, Collection<Integer> brokers, int partitions, int factor) {
         return apply(
                 metadata,
-                new MetadataCommand.CreateTopic(
+                Samples.createTopic(
                         1, name, factor, Placement.place(metadata, brokers, ReplicaWeights.ALIKE, partitions, factor)));
     }
 
@@ -101,8 +102,8 @@ class ReplicaBalancerTest {
     /** As after a drain that was undone: broker 3 has its replicas again, and is nobody's first choice. */
     @Example
     void preferredLeadersAreEvenedOutWithoutCopyingAnything() {
-        ClusterMetadata metadata = apply(
-                cluster(1, 2, 3), new MetadataCommand.CreateTopic(1, "t", 3, Collections.nCopies(6, List.of(1, 2, 3))));
+        ClusterMetadata metadata =
+                apply(cluster(1, 2, 3), Samples.createTopic(1, "t", 3, Collections.nCopies(6, List.of(1, 2, 3))));
 
         ReplicaBalancer.Plan plan = plan(metadata);
 
@@ -124,9 +125,9 @@ class ReplicaBalancerTest {
 
     @Example
     void theOrderWaitsUntilNoReplicaIsUnderWay() {
-        ClusterMetadata metadata = apply(
-                cluster(1, 2, 3), new MetadataCommand.CreateTopic(1, "t", 3, Collections.nCopies(6, List.of(1, 2, 3))));
-        metadata = apply(metadata, new MetadataCommand.CreateTopic(1, "u", 1, List.of(List.of(1), List.of(2))));
+        ClusterMetadata metadata =
+                apply(cluster(1, 2, 3), Samples.createTopic(1, "t", 3, Collections.nCopies(6, List.of(1, 2, 3))));
+        metadata = apply(metadata, Samples.createTopic(1, "u", 1, List.of(List.of(1), List.of(2))));
 
         assertThat(plan(metadata).moves()).hasSize(4);
         assertThat(plan(target(target(metadata, "u", 0, 2), "u", 1, 1)).moves()).isEmpty();
@@ -156,7 +157,7 @@ class ReplicaBalancerTest {
         ClusterMetadata metadata = apply(
                 cluster(1, 3),
                 new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), withCapacity(2, 2)));
-        metadata = apply(metadata, new MetadataCommand.CreateTopic(1, "t", 2, partitions));
+        metadata = apply(metadata, Samples.createTopic(1, "t", 2, partitions));
 
         assertThat(plan(metadata).moves())
                 .extracting(ReplicaMove::to)
@@ -247,9 +248,8 @@ class ReplicaBalancerTest {
         for (int id = 1; id <= 4; id++) {
             metadata = withBroker(metadata, id, Optional.of(id < 3 ? "a" : "b"), 1);
         }
-        metadata = apply(
-                metadata,
-                new MetadataCommand.CreateTopic(1, "t", 2, List.of(List.of(1, 2), List.of(3, 1), List.of(4, 2))));
+        metadata =
+                apply(metadata, Samples.createTopic(1, "t", 2, List.of(List.of(1, 2), List.of(3, 1), List.of(4, 2))));
         ReplicaBalancer.Plan plan = plan(metadata);
         assertThat(plan.advised()).isTrue();
         assertThat(plan.moves())
@@ -264,7 +264,7 @@ class ReplicaBalancerTest {
         for (int id = 1; id <= 4; id++) {
             metadata = withBroker(metadata, id, Optional.of(id < 3 ? "a" : "b"), 1);
         }
-        metadata = apply(metadata, new MetadataCommand.CreateTopic(1, "t", 2, List.of(List.of(1, 2), List.of(3, 4))));
+        metadata = apply(metadata, Samples.createTopic(1, "t", 2, List.of(List.of(1, 2), List.of(3, 4))));
         ReplicaBalancer.Plan plan = plan(metadata);
         assertThat(plan.before().values()).allMatch(share -> share.carried() == 1);
         assertThat(plan.advised()).isTrue();
@@ -277,8 +277,7 @@ class ReplicaBalancerTest {
         for (int id = 1; id <= 4; id++) {
             metadata = withBroker(metadata, id, Optional.of(id < 3 ? "a" : "b"), 1);
         }
-        metadata =
-                apply(metadata, new MetadataCommand.CreateTopic(1, "t", 3, Collections.nCopies(12, List.of(1, 3, 4))));
+        metadata = apply(metadata, Samples.createTopic(1, "t", 3, Collections.nCopies(12, List.of(1, 3, 4))));
         metadata = withBroker(metadata, 5, Optional.empty(), 1);
         assertThat(plan(metadata).moves()).extracting(ReplicaMove::reason).noneMatch(reason -> reason.contains("rack"));
     }

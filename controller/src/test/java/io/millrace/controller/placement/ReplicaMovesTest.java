@@ -4,6 +4,7 @@ import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.controller.Samples;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -30,9 +31,7 @@ class ReplicaMovesTest {
     private static final int PER_BROKER = 3;
 
     private static ClusterMetadata withTopic(ClusterMetadata metadata, String name, List<List<Integer>> partitions) {
-        return apply(
-                metadata,
-                new MetadataCommand.CreateTopic(1, name, partitions.get(0).size(), partitions));
+        return apply(metadata, Samples.createTopic(1, name, partitions.get(0).size(), partitions));
     }
 
     private static ClusterMetadata drain(ClusterMetadata metadata, int broker) {
@@ -351,5 +350,22 @@ class ReplicaMovesTest {
             }));
         }
         return count;
+    }
+
+    @Test
+    void anInternalTopicGrowsToThreeReplicasOnceThereAreThreeBrokers() {
+        ClusterMetadata small = Samples.apply(
+                Samples.apply(Samples.cluster(1, 2, 3), Samples.createTopic(1, "__groups", 1, List.of(List.of(1)))),
+                Samples.createTopic(1, "orders", 1, List.of(List.of(1))));
+
+        assertThat(ReplicaMoves.plan(small, Set.of(1, 2), Set.of(), Set.of()).moves())
+                .isEmpty();
+        assertThat(ReplicaMoves.plan(small, Set.of(1, 2, 3), Set.of(), Set.of()).moves())
+                .singleElement()
+                .satisfies(move -> {
+                    assertThat(move.topic()).isEqualTo("__groups");
+                    assertThat(move.to()).containsExactly(1, 2, 3);
+                    assertThat(move.cause()).isEqualTo(ReassignmentCause.GROWTH);
+                });
     }
 }
