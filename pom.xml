@@ -198,12 +198,6 @@
         <artifactId>akka-management-cluster-http_${scala.binary.version}</artifactId>
         <version>${akka.management.version}</version>
       </dependency>
-      <!-- Founding and finding the cluster over the HTTP port. -->
-      <dependency>
-        <groupId>com.lightbend.akka.management</groupId>
-        <artifactId>akka-management-cluster-bootstrap_${scala.binary.version}</artifactId>
-        <version>${akka.management.version}</version>
-      </dependency>
       <!-- Journal of the Raft hard state: native LevelDB with fsync. -->
       <dependency>
         <groupId>org.fusesource.leveldbjni</groupId>

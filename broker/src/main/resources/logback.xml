@@ -30,8 +30,6 @@
   <logger name="akka.cluster.sharding" level="ERROR"/>
   <!-- Brokers that stop together: the last one cannot be told that its leaving was seen, and waits for that in vain. -->
   <logger name="akka.actor.CoordinatedShutdown" level="ERROR"/>
-  <!-- Each unanswered question to a seed; FoundingDecider and VoterDecider say whom a start waits for. -->
-  <logger name="akka.management.cluster.bootstrap" level="OFF"/>
   <!-- Warns of every start that LevelDB is a local journal: here each broker's is its own, by design. -->
   <logger name="akka.persistence" level="ERROR"/>
 </configuration>

@@ -4,13 +4,12 @@ import akka.actor.BootstrapSetup;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
-import com.typesafe.config.ConfigValueFactory;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.data.DataDirectory;
 import io.millrace.broker.data.RefusedException;
 import io.millrace.broker.health.FileDescriptors;
 import io.millrace.broker.management.ManagementBackend;
-import io.millrace.broker.membership.FoundingRoutes;
+import io.millrace.broker.membership.BootstrapService;
 import io.millrace.broker.membership.Removal;
 import io.millrace.broker.membership.ReplicationLinks;
 import io.millrace.broker.metrics.BrokerMetrics;
@@ -38,6 +37,9 @@ public final class Broker implements AutoCloseable {
     /** Why it stopped by its own decision. */
     record Refusal(String why) implements CoordinatedShutdown.Reason {}
 
+    /** The configuration contradicts the cluster that the broker found. */
+    record Misconfiguration(String why) implements CoordinatedShutdown.Reason {}
+
     /** There was no room for what must not be lost, and all files have to be opened anew. */
     record OutOfSpace(String what) implements CoordinatedShutdown.Reason {}
 
@@ -54,6 +56,8 @@ public final class Broker implements AutoCloseable {
             STOPPED,
             /** It found that it must not run. */
             REFUSED,
+            /** Its configuration contradicts the cluster that it found. */
+            MISCONFIGURED,
             /** An error that nobody can go on after, such as a class that cannot be loaded. */
             FAILED,
             /** The other brokers have removed it from the cluster, or it has lost sight of a majority of them. */
@@ -80,6 +84,7 @@ public final class Broker implements AutoCloseable {
      * Starts a broker. It is not ready yet when this returns: see {@link #whenReady()}.
      *
      * @throws RefusedException if the data directory or a port cannot be had
+     * @throws io.millrace.broker.config.InvalidSettingsException if the settings contradict the data directory
      */
     public static Broker start(BrokerSettings settings) {
         long startedNanos = System.nanoTime();
@@ -93,8 +98,7 @@ public final class Broker implements AutoCloseable {
                 settings.cluster().address(),
                 settings.dataDir().toAbsolutePath().normalize());
         FileDescriptors.ofProcess().adviceAtStart().ifPresent(LOG::info);
-        DataDirectory directory = DataDirectory.open(
-                settings.dataDir(), settings.brokerId(), settings.cluster().name());
+        DataDirectory directory = DataDirectory.open(settings);
         BrokerLinks links = null;
         try {
             PortCheck.check(settings);
@@ -103,15 +107,14 @@ public final class Broker implements AutoCloseable {
             ManagementBackend management = new ManagementBackend();
             links = BrokerLinks.open(settings, () -> directory.clusterId().orElse(""));
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
+            BootstrapService bootstrap = new BootstrapService(settings, directory);
             ActorSystem<?> system = ActorSystem.create(
-                    BrokerGuardian.create(settings, directory, links, readiness, management, metrics),
+                    BrokerGuardian.create(settings, directory, links, bootstrap, readiness, management, metrics),
                     settings.cluster().name(),
                     ActorSystemSetup.create(
-                            BootstrapSetup.create(ReplicationLinks.withRole(settings, links.peers())
-                                    .withValue(
-                                            FoundingRoutes.DIRECTORY_ID,
-                                            ConfigValueFactory.fromAnyRef(directory.directoryId()))),
+                            BootstrapSetup.create(ReplicationLinks.withRole(settings, links.peers())),
                             management,
+                            bootstrap,
                             new JournalForces(metrics::journalForced)));
             long systemNanos = System.nanoTime();
             var unused = readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
@@ -173,6 +176,9 @@ public final class Broker implements AutoCloseable {
                 CoordinatedShutdown.get(system).getShutdownReason();
         if (reason.isPresent() && reason.get() instanceof Refusal refusal) {
             return new Ended(Ended.Kind.REFUSED, refusal.why());
+        }
+        if (reason.isPresent() && reason.get() instanceof Misconfiguration conflict) {
+            return new Ended(Ended.Kind.MISCONFIGURED, conflict.why());
         }
         if (reason.isPresent() && reason.get() instanceof OutOfSpace full) {
             return new Ended(Ended.Kind.OUT_OF_SPACE, "There is no room on the disk: " + full.what());

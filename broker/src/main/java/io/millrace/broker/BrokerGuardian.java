@@ -15,16 +15,16 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.cluster.Member;
 import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Join;
 import akka.cluster.typed.SelfUp;
 import akka.cluster.typed.Subscribe;
 import akka.http.javadsl.ServerBinding;
-import akka.management.cluster.bootstrap.ClusterBootstrap;
 import akka.management.javadsl.AkkaManagement;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
+import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.data.DataDirectory;
+import io.millrace.broker.data.KnownMembers;
 import io.millrace.broker.data.RefusedException;
 import io.millrace.broker.disk.DiskReport;
 import io.millrace.broker.disk.DiskWatch;
@@ -45,6 +45,9 @@ import io.millrace.broker.health.Health;
 import io.millrace.broker.health.HealthWatch;
 import io.millrace.broker.load.LoadReporter;
 import io.millrace.broker.management.ManagementBackend;
+import io.millrace.broker.membership.BootstrapService;
+import io.millrace.broker.membership.ClusterFormation;
+import io.millrace.broker.membership.CrashDetector;
 import io.millrace.broker.membership.JoinWatch;
 import io.millrace.broker.membership.Removal;
 import io.millrace.broker.membership.ReplicationLinks;
@@ -123,6 +126,8 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     sealed interface Command {}
 
+    private record FormationRefused(RuntimeException cause) implements Command {}
+
     private record Joined() implements Command {}
 
     private record MemberUp(Member member) implements Command {}
@@ -153,6 +158,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private final BrokerSettings settings;
     private final DataDirectory dataDirectory;
     private final BrokerLinks links;
+    private final BootstrapService bootstrap;
     private final Readiness readiness;
     private final Cluster cluster;
 
@@ -179,11 +185,12 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             BrokerSettings settings,
             DataDirectory dataDirectory,
             BrokerLinks links,
+            BootstrapService bootstrap,
             Readiness readiness,
             ManagementBackend management,
             BrokerMetrics metrics) {
-        return Behaviors.setup(context -> Behaviors.withTimers(timers ->
-                new BrokerGuardian(context, timers, settings, dataDirectory, links, readiness, management, metrics)));
+        return Behaviors.setup(context -> Behaviors.withTimers(timers -> new BrokerGuardian(
+                context, timers, settings, dataDirectory, links, bootstrap, readiness, management, metrics)));
     }
 
     private BrokerGuardian(
@@ -192,6 +199,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             BrokerSettings settings,
             DataDirectory dataDirectory,
             BrokerLinks links,
+            BootstrapService bootstrap,
             Readiness readiness,
             ManagementBackend management,
             BrokerMetrics metrics) {
@@ -201,6 +209,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         this.caches = new CacheSpace(settings.cache());
         this.dataDirectory = dataDirectory;
         this.links = links;
+        this.bootstrap = bootstrap;
         this.readiness = readiness;
         this.metrics = metrics;
         ActorSystem<Void> system = context.getSystem();
@@ -209,17 +218,14 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         links.relieveWith(system.scheduler());
         context.spawn(ReplicationLinks.keeper(links.peers()), "replication-links");
         context.spawn(JoinWatch.of(system), "join-watch");
-        context.spawn(SplitWatch.of(system, settings.brokerId(), view::current), "split-watch");
+        context.spawn(SplitWatch.of(system, bootstrap, links.peers()), "split-watch");
+        context.spawn(CrashDetector.create(), "crash-detector");
         context.spawn(
-                SingletonWatch.of(
-                        system,
-                        List.of(
-                                new SingletonWatch.Singleton(ReplicaSharding.COORDINATOR_PATH, ""),
-                                new SingletonWatch.Singleton(ControllerSingleton.PATH, ControllerSingleton.ROLE))),
+                SingletonWatch.of(system, List.of(ReplicaSharding.COORDINATOR_PATH, ControllerSingleton.PATH)),
                 "singleton-watch");
         context.spawn(liveness.tracker(), "broker-liveness");
-        ActorRef<LeaderDirectory.Command> directory =
-                context.spawn(LeaderDirectory.create(settings.brokerId(), leaders), "leader-directory");
+        ActorRef<LeaderDirectory.Command> directory = context.spawn(
+                LeaderDirectory.create(settings.brokerId(), this::clusterId, leaders), "leader-directory");
         ActorRef<Command> self = context.getSelf();
         context.spawn(
                 BrokerReachability.create(directory, brokerWatch, member -> self.tell(new MemberUp(member))),
@@ -307,6 +313,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
+                .onMessage(FormationRefused.class, this::onFormationRefused)
                 .onMessage(Joined.class, this::onJoined)
                 .onMessage(MemberUp.class, this::onMemberUp)
                 .onMessage(MetadataChanged.class, this::onMetadataChanged)
@@ -347,7 +354,6 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         settings.brokerId(),
                         readiness,
                         view,
-                        settings.cluster().metadataVoters(),
                         liveness::isAlive,
                         leaders,
                         inspection,
@@ -361,12 +367,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         TopicChanges changes =
                 new TopicChanges(system, controller, () -> view.current().appliedIndex());
         TopicLookup topics = new TopicLookup(view::current, readiness);
-        Groups groups = new Groups(
-                topics::metadata,
-                gateway,
-                changes,
-                limits,
-                settings.cluster().metadataVoters().size());
+        Groups groups = new Groups(topics::metadata, gateway, changes, limits);
         AnswerMemory answers = new AnswerMemory(() -> live.get().frontDoor().answerBytesMax());
         metrics.show(new BrokerGauges.Sources(
                 settings.brokerId(),
@@ -386,6 +387,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 health,
                 GroupLags.of(groups, this::isLedHere, BrokerGuardian::monotonicMillis)));
         GrpcServer.Backend backend = new GrpcServer.Backend(
+                dataDirectory::clusterId,
                 topics,
                 gateway,
                 leaders,
@@ -395,7 +397,6 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 groups,
                 inspection,
                 liveness::isAlive,
-                settings.cluster().metadataVoters(),
                 health,
                 diskReport,
                 answers,
@@ -431,13 +432,18 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     /** Only now can others be told, over HTTP, whether this broker knows a cluster. */
     private Behavior<Command> onManagementBound() {
-        if (settings.cluster().seeds().isEmpty()
-                && settings.cluster().seedsDns().isEmpty()) {
-            cluster.manager().tell(Join.create(cluster.selfMember().address())); // nobody to look for
-        } else {
-            ClusterBootstrap.get(getContext().getSystem()).start();
-        }
+        ActorRef<Command> self = getContext().getSelf();
+        getContext()
+                .spawn(
+                        ClusterFormation.create(bootstrap, cause -> self.tell(new FormationRefused(cause))),
+                        "cluster-formation");
         return this;
+    }
+
+    private Behavior<Command> onFormationRefused(FormationRefused message) {
+        return message.cause() instanceof InvalidSettingsException invalid
+                ? refuseConfiguration(String.join("; ", invalid.problems()))
+                : refuse(String.valueOf(message.cause().getMessage()));
     }
 
     private Behavior<Command> onJoined(Joined message) {
@@ -495,7 +501,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         if (sameRole
                 && !other.address().equals(cluster.selfMember().address())
                 && !cluster.selfMember().isOlderThan(other)) {
-            return refuse("broker id " + settings.brokerId() + " is used by another broker, at "
+            return refuseConfiguration("broker id " + settings.brokerId() + " is used by another broker, at "
                     + other.address().hostPort()
                     + ": set millrace.broker-id to a number of its own. If that was this one, before it moved, start it"
                     + " again: the others will have noticed its end");
@@ -511,6 +517,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
             return refuse("this broker's replica of the cluster's metadata has failed: "
                     + state.failure().get());
         }
+        rememberMembers(state.metadata());
         if (state.caughtUp()) {
             readiness.met(Readiness.Condition.METADATA);
             metrics.topicsAre(state.metadata().topics().keySet());
@@ -520,6 +527,15 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         return this;
     }
 
+    /** The copy only helps the next start to find its peers, so a failed write does not stop the broker. */
+    private void rememberMembers(ClusterMetadata metadata) {
+        try {
+            dataDirectory.updateMembers(KnownMembers.of(metadata));
+        } catch (RefusedException e) {
+            LOG.warn("Cannot record the cluster's members: {}", e.getMessage());
+        }
+    }
+
     private Behavior<Command> onDiskFull(DiskFull message) {
         CoordinatedShutdown.get(getContext().getSystem()).runAll(new Broker.OutOfSpace(message.what()));
         return this;
@@ -527,11 +543,11 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onRegistrationEnded(RegistrationEnded message) {
         if (message.outcome() instanceof Registrar.Refused refused) {
-            return refuse(refused.why());
+            return refuseConfiguration(refused.why());
         }
         if (message.outcome() instanceof Registrar.Registered registered) {
             try {
-                dataDirectory.register(registered.clusterId(), registered.index());
+                dataDirectory.register(registered.index());
             } catch (RefusedException e) {
                 return refuse(String.valueOf(e.getMessage()));
             }
@@ -618,6 +634,16 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         return this;
     }
 
+    private Behavior<Command> refuseConfiguration(String why) {
+        CoordinatedShutdown.get(getContext().getSystem()).runAll(new Broker.Misconfiguration(why));
+        return this;
+    }
+
+    /** Empty only before the broker has joined, when nothing is exchanged with other brokers. */
+    private String clusterId() {
+        return dataDirectory.clusterId().orElse("");
+    }
+
     private ControllerCommand introduction(
             long timeoutMillis, ActorRef<io.millrace.controller.ControllerReply> replyTo) {
         HostPort client = settings.frontDoor().advertised();
@@ -644,7 +670,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 view,
                 liveness,
                 live,
-                () -> UUID.randomUUID().toString(),
+                this::clusterId,
                 Clock.systemUTC());
     }
 
@@ -662,7 +688,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 new Campaigns(),
                 new MoveThrottle(() -> live.get().moveBytesPerSecond()),
                 metrics.replicas(),
-                () -> dataDirectory.clusterId().orElse(""),
+                this::clusterId,
                 BrokerGuardian::monotonicMillis,
                 clocks::agreedMillis);
     }

@@ -74,6 +74,14 @@ public sealed interface Failure {
 
     record ReassignmentRefused(String problem) implements Failure {}
 
+    record VoterChangeRefused(String problem) implements Failure {}
+
+    /**
+     * @param expected the cluster that the request was meant for
+     * @param actual this broker's cluster
+     */
+    record InconsistentClusterId(String expected, String actual) implements Failure {}
+
     record UnknownProducer(String topic, int partition, long producerId) implements Failure {}
 
     record ProducerFenced(String topic, int partition, long producerId, int epoch, int currentEpoch)

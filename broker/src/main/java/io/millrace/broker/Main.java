@@ -3,6 +3,7 @@ package io.millrace.broker;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.config.SettingsLoader;
+import io.millrace.broker.data.DataDirectory;
 import io.millrace.broker.data.RefusedException;
 import io.millrace.broker.disk.RoomOnDisk;
 import io.millrace.broker.logging.Logging;
@@ -109,6 +110,7 @@ public final class Main implements Callable<Integer> {
         given.putAll(overrides);
         BrokerSettings settings = SettingsLoader.load(Optional.ofNullable(file), System.getenv(), given);
         if (checkOnly) {
+            DataDirectory.check(settings);
             System.out.println("The configuration is valid: broker " + settings.brokerId() + " of cluster '"
                     + settings.cluster().name() + "'.");
             return 0;
@@ -135,7 +137,7 @@ public final class Main implements Callable<Integer> {
                 return 0;
             } else if (!ended.kind().mayStartAgain()) {
                 LOG.error("{}", ended.reason());
-                return EXIT_REFUSED;
+                return ended.kind() == Broker.Ended.Kind.MISCONFIGURED ? EXIT_CONFIGURATION : EXIT_REFUSED;
             }
             LOG.warn("{}; starting again", ended.reason());
             if (ended.kind() == Broker.Ended.Kind.OUT_OF_SPACE) {

@@ -42,7 +42,7 @@ final class Registrar extends AbstractBehavior<Registrar.Command> {
     sealed interface Outcome {}
 
     /** @param index of the metadata by which it is */
-    record Registered(String clusterId, long index) implements Outcome {}
+    record Registered(long index) implements Outcome {}
 
     /** It will not be registered, and must not run. */
     record Refused(String why) implements Outcome {}
@@ -100,7 +100,7 @@ final class Registrar extends AbstractBehavior<Registrar.Command> {
     private Behavior<Command> onReplied(Replied message) {
         ControllerReply reply = message.reply();
         if (reply instanceof ControllerReply.BrokerRegistered registered) {
-            listener.tell(new Registered(registered.clusterId(), registered.metadataIndex()));
+            listener.tell(new Registered(registered.metadataIndex()));
             return Behaviors.stopped();
         } else if (reply instanceof ControllerReply.WrongCluster wrong) {
             return refuse(

@@ -5,11 +5,11 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.data.ClusterIdentity;
 import io.millrace.broker.data.DataDirectory;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestRouter;
 import io.millrace.controller.BrokerLiveness;
-import io.millrace.controller.MetadataFounding;
 import io.millrace.controller.MetadataReplica;
 import io.millrace.controller.MetadataStateMachine;
 import io.millrace.controller.MetadataView;
@@ -17,7 +17,6 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.log.OffsetReader;
 import io.millrace.partition.log.Retention;
-import io.millrace.partition.log.SegmentedLog;
 import io.millrace.partition.raft.Membership;
 import io.millrace.partition.raft.NodeId;
 import io.millrace.partition.replica.LeaderObserved;
@@ -34,10 +33,8 @@ import io.millrace.partition.replica.ReplicaSpec;
 import io.millrace.partition.replica.ReplicaSupervisor;
 import io.millrace.partition.state.DedupBounds;
 import io.millrace.protocol.TopicName;
-import java.io.IOException;
 import java.util.Optional;
-import java.util.TreeSet;
-import java.util.function.Function;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -101,7 +98,7 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
 
     private Optional<Behavior<ReplicaMessage>> behaviorOf(ReplicaId id, ReplicaContext context) {
         if (id.equals(MetadataReplica.idOn(settings.brokerId()))) {
-            return Optional.of(metadataReplica(id, context));
+            return directory.cluster().map(cluster -> metadataReplica(id, cluster.identity(), context));
         }
         return view.current()
                 .topic(id.topic())
@@ -173,45 +170,33 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
                 && topic.isOn(id.brokerId(), id.partition());
     }
 
-    private Behavior<ReplicaMessage> metadataReplica(ReplicaId id, ReplicaContext context) {
-        Membership voters = Membership.ofVoters(settings.cluster().metadataVoters().stream()
-                .map(NodeId::new)
-                .collect(Collectors.toCollection(TreeSet::new)));
+    private Behavior<ReplicaMessage> metadataReplica(ReplicaId id, ClusterIdentity identity, ReplicaContext context) {
         long logBytesMax = settings.cluster().metadataLogBytesMax();
         ReplicaContext smallSegments = context.withLog(context.log().withSegmentBytes(logBytesMax / METADATA_SEGMENTS));
-        Function<Boolean, Behavior<ReplicaMessage>> replica = isFounder -> MetadataReplica.create(
-                settings.brokerId(),
-                settings.cluster().metadataVoters(),
-                view,
-                this,
-                owner -> RaftActor.create(
-                        new RaftGroup(
-                                id,
-                                voters,
-                                isFounder,
-                                voters.voters().size() - 1,
-                                OffsetReader.withoutOffsets(),
-                                MetadataStateMachine::new),
-                        smallSegments,
-                        owner),
-                METADATA_PROPOSALS_MAX,
-                logBytesMax);
         return ReplicaSupervisor.create(
                 context.monotonicMillis(),
-                () -> {}, // nobody deletes the cluster's metadata
-                life -> voters.isVoter(new NodeId(settings.brokerId())) && mayHaveLost(id, context)
-                        ? MetadataFounding.create(
-                                settings.brokerId(), settings.cluster().metadataVoters(), this, replica)
-                        : replica.apply(!directory.isRegistered()));
+                () -> {}, // the metadata is never deleted
+                life -> MetadataReplica.create(
+                        settings.brokerId(),
+                        identity.initialVoters(),
+                        () -> liveness.current().ids(),
+                        view,
+                        this,
+                        owner -> RaftActor.create(metadataGroup(id, identity), smallSegments, owner),
+                        METADATA_PROPOSALS_MAX,
+                        logBytesMax));
     }
 
-    /** Whether nothing here tells if the cluster is new. Blocks, once for each start. */
-    private boolean mayHaveLost(ReplicaId metadata, ReplicaContext context) {
-        try {
-            return !directory.isRegistered()
-                    && !SegmentedLog.isIn(context.disk().storageOf(metadata));
-        } catch (IOException e) {
-            return false; // whoever opens the log says what is wrong
-        }
+    /** A founder may start with an empty log only until it is registered; after that, an empty log is a lost one. */
+    private RaftGroup metadataGroup(ReplicaId id, ClusterIdentity identity) {
+        Set<Integer> voters = directory.cluster().orElseThrow().members().voters();
+        return new RaftGroup(
+                id,
+                Membership.ofVoters(
+                        identity.initialVoters().stream().map(NodeId::new).collect(Collectors.toSet())),
+                identity.founderDirectoryIds().contains(directory.directoryId()) && !directory.isRegistered(),
+                voters.size() - (voters.contains(settings.brokerId()) ? 1 : 0),
+                OffsetReader.withoutOffsets(),
+                () -> new MetadataStateMachine(identity.initialVoters()));
     }
 }

@@ -160,6 +160,19 @@ public final class TopicChanges {
     }
 
     /**
+     * Adds or removes a metadata voter. Completes when the new target is committed, with whether it changed; fails with a
+     * {@link FailureException}.
+     */
+    public CompletionStage<Boolean> setVoter(int brokerId, boolean voter, Duration timeout) {
+        return ask(
+                        NO_TOPIC,
+                        timeout,
+                        (millis, replyTo) -> new ControllerCommand.SetVoter(brokerId, voter, millis, replyTo))
+                .thenApply(reply ->
+                        as(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
+    }
+
+    /**
      * Whether anything is different when it is committed that one broker, or all, have these settings; fails with a {@link
      * FailureException}.
      *
@@ -377,6 +390,8 @@ public final class TopicChanges {
             return new Failure.UnknownBroker(r.brokerId());
         } else if (reply instanceof ControllerReply.Refused r) {
             return new Failure.ReassignmentRefused(r.problem());
+        } else if (reply instanceof ControllerReply.VoterChangeRefused r) {
+            return new Failure.VoterChangeRefused(r.problem());
         } else if (reply instanceof ControllerReply.Unavailable r) {
             return new Failure.ControllerUnavailable(r.problem());
         } else if (reply instanceof ControllerReply.OutcomeUnknown) {

@@ -2,6 +2,7 @@ package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
 import com.google.protobuf.ByteString;
@@ -106,7 +107,7 @@ class BrokerLifeTest {
             create(first, "orders");
             Broker.Ended ended = endOf(TestBroker.settings(other, Map.of("millrace.cluster.seeds", seedOf(first))));
 
-            assertThat(ended.kind()).isEqualTo(Broker.Ended.Kind.REFUSED);
+            assertThat(ended.kind()).isEqualTo(Broker.Ended.Kind.MISCONFIGURED);
             assertThat(ended.reason()).contains("broker id 1 is used by another broker", "millrace.broker-id");
             assertThat(first.broker().readiness().isReady()).isTrue();
             awaitSingleMember(first);
@@ -120,10 +121,50 @@ class BrokerLifeTest {
                 .close();
         try (TestBroker first = TestBroker.start(directory, Map.of())) {
             Broker.Ended ended = endOf(TestBroker.settings(
-                    other, Map.of("millrace.broker-id", "2", "millrace.cluster.seeds", seedOf(first))));
+                    other,
+                    Map.of(
+                            "millrace.broker-id",
+                            "2",
+                            "millrace.cluster.metadata-voters",
+                            "2",
+                            "millrace.cluster.seeds",
+                            seedOf(first))));
 
-            assertThat(ended.kind()).isEqualTo(Broker.Ended.Kind.REFUSED);
+            assertThat(ended.kind()).isEqualTo(Broker.Ended.Kind.MISCONFIGURED);
             assertThat(ended.reason()).contains("belongs to cluster", "millrace.data-dir");
+        }
+    }
+
+    /** Broker 1 is the only voter, so broker 2 cannot restore its metadata. */
+    @Test
+    void aSecondBrokerJoinsASingleBrokerWhichDoesNotBootstrapAgainAfterItLostItsData(
+            @TempDir Path other, @TempDir Path wiped) throws Exception {
+        TestBroker first = TestBroker.start(directory, Map.of());
+        try (TestBroker second = TestBroker.start(
+                other,
+                Map.of(
+                        "millrace.broker-id",
+                        "2",
+                        "millrace.cluster.seeds",
+                        seedOf(first),
+                        "akka.actor.testkit.typed.filter-leeway",
+                        "60 s"))) {
+            create(second, "precious");
+            first.close();
+
+            BrokerSettings empty = TestBroker.settings(wiped, Map.of("millrace.cluster.seeds", seedOf(second)));
+            TestBroker[] restarted = new TestBroker[1];
+            try {
+                LoggingTestKit.warn(
+                                "This broker is the only metadata voter of that cluster, but its data directory is empty")
+                        .expect(second.broker().system(), () -> restarted[0] = TestBroker.startUnready(empty));
+                assertThat(restarted[0].broker().readiness().missing()).contains(Readiness.Condition.JOINED);
+                assertThat(Files.readString(wiped.resolve("broker.json"))).doesNotContain("clusterId");
+            } finally {
+                restarted[0].close();
+            }
+        } finally {
+            first.close();
         }
     }
 
@@ -189,7 +230,7 @@ class BrokerLifeTest {
     }
 
     @Test
-    void aDirectoryOfAnotherBrokerEndsTheProcessWithCode1() throws Exception {
+    void aDirectoryOfAnotherBrokerEndsTheProcessWithCode2AndIsLeftAlone() throws Exception {
         TestBroker.start(directory, Map.of()).close();
         ByteArrayOutputStream errors = new ByteArrayOutputStream();
 
@@ -199,7 +240,7 @@ class BrokerLifeTest {
                 },
                 new PrintStream(errors, true, StandardCharsets.UTF_8));
 
-        assertThat(exitCode).isEqualTo(1);
+        assertThat(exitCode).isEqualTo(2);
         assertThat(errors.toString(StandardCharsets.UTF_8)).contains("belongs to broker 1");
     }
 

@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -72,7 +73,14 @@ class LeftoverDirectoriesTest {
         TreeMap<Integer, Reassignment> moves = new TreeMap<>();
         moves.put(2, new Reassignment(List.of(2), Optional.of(List.of(1)), ReassignmentCause.REQUESTED, 9));
         TopicMetadata there = new TopicMetadata(
-                "there", 6, 1, List.of(List.of(1), List.of(2), List.of(2)), new TreeMap<>(), new TreeMap<>(), moves);
+                "there",
+                6,
+                new UUID(0, 1),
+                1,
+                List.of(List.of(1), List.of(2), List.of(2)),
+                new TreeMap<>(),
+                new TreeMap<>(),
+                moves);
         return new ClusterMetadata(
                 Optional.of("c"),
                 1,

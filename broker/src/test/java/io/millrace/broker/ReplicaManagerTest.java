@@ -24,6 +24,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,7 +62,7 @@ class ReplicaManagerTest {
                     Optional.empty(),
                     new BrokerRegistration(id, "d" + id, somewhere, somewhere, Optional.empty())));
         }
-        apply(new MetadataCommand.CreateTopic(1, "orders", 1, List.of(List.of(2))));
+        apply(new MetadataCommand.CreateTopic(1, "orders", new UUID(0, 1), 1, List.of(List.of(2)), new TreeMap<>()));
         apply(new MetadataCommand.ReassignPartitions(
                 1,
                 List.of(new MetadataCommand.PartitionTarget(

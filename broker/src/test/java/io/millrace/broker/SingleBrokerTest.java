@@ -416,7 +416,9 @@ class SingleBrokerTest extends WithOneBroker {
             assertThat(broker.http("HEAD", readOnly).statusCode()).isEqualTo(200);
         }
         assertThat(broker.http("/cluster/members").body()).contains("broker-1");
-        assertThat(broker.http("/bootstrap/seed-nodes").body()).contains("seedNodes");
+        assertThat(broker.http("POST", "/bootstrap/status").statusCode())
+                .as("without a request")
+                .isEqualTo(400);
         assertThat(broker.http("/alive").statusCode()).isEqualTo(200);
         assertThat(broker.http("/ready").body()).contains("READY");
     }

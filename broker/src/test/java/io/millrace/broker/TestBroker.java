@@ -74,10 +74,16 @@ final class TestBroker implements AutoCloseable {
     static BrokerSettings settings(Path directory, Map<String, String> overrides) throws IOException {
         List<Integer> ports = freePorts(3);
         Map<String, String> all = new HashMap<>(Map.of(
-                "millrace.data-dir", directory.toString(),
-                "millrace.cluster.port", ports.get(0).toString(),
-                "millrace.client.port", ports.get(1).toString(),
-                "millrace.http.port", ports.get(2).toString()));
+                "millrace.data-dir",
+                directory.toString(),
+                "millrace.cluster.bootstrap-delay",
+                "0",
+                "millrace.cluster.port",
+                ports.get(0).toString(),
+                "millrace.client.port",
+                ports.get(1).toString(),
+                "millrace.http.port",
+                ports.get(2).toString()));
         all.putAll(overrides);
         return SettingsLoader.load(Optional.empty(), Map.of(), all);
     }

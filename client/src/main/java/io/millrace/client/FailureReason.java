@@ -24,6 +24,9 @@ public enum FailureReason {
     UNKNOWN_BROKER(Effect.REFUSED),
     LEADER_NOT_TRANSFERRED(Effect.REFUSED),
     REASSIGNMENT_REFUSED(Effect.REFUSED),
+    VOTER_CHANGE_REFUSED(Effect.REFUSED),
+    /** The address leads to another cluster. The client tries the other brokers of its own cluster. */
+    INCONSISTENT_CLUSTER_ID(Effect.NOT_APPLIED),
     NO_LEADER(Effect.NOT_APPLIED),
     OUTCOME_UNKNOWN(Effect.UNKNOWN),
     OVERLOADED(Effect.NOT_APPLIED),
@@ -90,6 +93,9 @@ public enum FailureReason {
 
     /** Whether the trouble is with the broker that was asked, or the way to it, so that another one should be asked. */
     boolean isConnectionTrouble() {
-        return this == CONNECTION_FAILED || this == CONNECTION_LOST || this == NO_ANSWER;
+        return this == CONNECTION_FAILED
+                || this == CONNECTION_LOST
+                || this == NO_ANSWER
+                || this == INCONSISTENT_CLUSTER_ID;
     }
 }

@@ -162,6 +162,7 @@ public final class MillraceClient implements AutoCloseable {
         private @Nullable Duration firstContactTimeout;
         private RetryPolicy retryPolicy = RetryPolicy.DEFAULT;
         private String rack = "";
+        private String clusterId = "";
 
         private Builder() {}
 
@@ -218,6 +219,15 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
+         * The id of the cluster that this client must talk to. Calls that reach any other cluster fail with {@link
+         * FailureReason#INCONSISTENT_CLUSTER_ID}. Unless set, the client keeps to the first cluster that responds.
+         */
+        public Builder clusterId(String expectedClusterId) {
+            clusterId = expectedClusterId;
+            return this;
+        }
+
+        /**
          * Makes the client; it connects when it is first used.
          *
          * @throws IllegalArgumentException if a setting is out of its range
@@ -234,9 +244,10 @@ public final class MillraceClient implements AutoCloseable {
             // A completion that waits for another call must not keep that call from completing.
             ExecutorService executor = ClientThreads.pool();
             SystemTimers timers = new SystemTimers(executor);
+            ClusterIdPin pin = new ClusterIdPin(clusterId);
             return new MillraceClient(
                     settings,
-                    address -> open(address, executor),
+                    address -> open(address, executor, pin),
                     executor,
                     timers,
                     // Thread-safe, unlike the others.
@@ -247,9 +258,10 @@ public final class MillraceClient implements AutoCloseable {
                     });
         }
 
-        private static ManagedChannel open(HostPort address, ExecutorService executor) {
+        private static ManagedChannel open(HostPort address, ExecutorService executor, ClusterIdPin pin) {
             return NettyChannelBuilder.forAddress(address.host(), address.port())
                     .usePlaintext()
+                    .intercept(pin)
                     .executor(executor)
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())
                     .keepAliveTime(KEEP_ALIVE.toNanos(), TimeUnit.NANOSECONDS)

@@ -29,6 +29,8 @@ public record PartitionReassignment(
         LOSS,
         /** Brokers carried unequal shares. */
         BALANCE,
+        /** An internal topic had fewer than three replicas, and the cluster has grown. */
+        GROWTH,
         /** Something that this client does not know. */
         OTHER
     }
@@ -40,6 +42,7 @@ public record PartitionReassignment(
                     case DRAIN -> Cause.DRAIN;
                     case LOSS -> Cause.LOSS;
                     case BALANCE -> Cause.BALANCE;
+                    case GROWTH -> Cause.GROWTH;
                     default -> Cause.OTHER;
                 };
         return new PartitionReassignment(

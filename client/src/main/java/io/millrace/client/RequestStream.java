@@ -240,7 +240,10 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         boolean isItself = tooLarge
                 && Integer.toString(request.requestBytes())
                         .equals(failure.metadata().get("size_bytes"));
-        if (isItself || failure.isOutcomeUnknown() || failure.reason() == FailureReason.CONNECTION_FAILED) {
+        if (isItself
+                || failure.isOutcomeUnknown()
+                || failure.reason() == FailureReason.CONNECTION_FAILED
+                || failure.reason() == FailureReason.INCONSISTENT_CLUSTER_ID) {
             return failure;
         }
         return new MillraceException(

@@ -30,6 +30,9 @@ final class StatusTranslation {
      */
     static MillraceException translate(Throwable thrown, HostPort address, boolean sent) {
         Status status = Status.fromThrowable(thrown);
+        if (status.getCause() instanceof MillraceException raisedByClient) {
+            return raisedByClient;
+        }
         ErrorInfo info = null;
         Duration retryDelay = null;
         com.google.rpc.Status details = StatusProto.fromThrowable(thrown);

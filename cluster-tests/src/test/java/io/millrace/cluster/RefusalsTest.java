@@ -60,7 +60,7 @@ class RefusalsTest {
         Ended refused = startExpectingTheEnd("renamed", cluster.configOf(1), List.of("-Dmillrace.broker-id=2"));
         cluster.start(1);
 
-        assertThat(refused.exitCode()).isEqualTo(REFUSED);
+        assertThat(refused.exitCode()).isEqualTo(WRONG_CONFIGURATION);
         assertThat(refused.output()).contains("belongs to broker 1, but millrace.broker-id is 2");
     }
 
@@ -70,7 +70,7 @@ class RefusalsTest {
         Ended refused = startExpectingTheEnd("other", cluster.configOf(1), List.of("-Dmillrace.cluster.name=other"));
         cluster.start(1);
 
-        assertThat(refused.exitCode()).isEqualTo(REFUSED);
+        assertThat(refused.exitCode()).isEqualTo(WRONG_CONFIGURATION);
         assertThat(refused.output())
                 .contains("belongs to a cluster named 'test', but millrace.cluster.name is 'other'");
     }

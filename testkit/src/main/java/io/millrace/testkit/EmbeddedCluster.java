@@ -189,9 +189,7 @@ public final class EmbeddedCluster implements AutoCloseable {
             Map<String, String> all = new HashMap<>(overrides);
             all.putAll(own);
             all.putIfAbsent("millrace.cache-heap-percent", Integer.toString(CACHE_HEAP_PERCENT / brokers));
-            // As a process, a broker would begin anew instead.
-            all.putIfAbsent(
-                    "akka.cluster.shutdown-after-unsuccessful-join-seed-nodes", READY_WITHIN.toSeconds() + " s");
+            all.putIfAbsent("millrace.cluster.bootstrap-delay", "0"); // there is no earlier cluster to find
             settings.put(id, SettingsLoader.load(Optional.empty(), Map.of(), all));
         }
     }

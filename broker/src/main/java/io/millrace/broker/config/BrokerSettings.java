@@ -86,6 +86,8 @@ public record BrokerSettings(
      * @param bindReplicationPort where it listens for these, at the host of {@code bind}
      * @param seeds HTTP addresses of the brokers that know, or found, the cluster; empty: this one, unless DNS names them
      * @param seedsDns where DNS has these addresses, instead of {@code seeds}
+     * @param metadataVoters the initial voters, if this broker bootstraps a cluster
+     * @param bootstrapDelay how long a new broker looks for an existing cluster before it may bootstrap one
      * @param metadataLogBytesMax with more, the metadata's log is shortened
      */
     public record Cluster(
@@ -97,6 +99,7 @@ public record BrokerSettings(
             List<HostPort> seeds,
             Optional<SeedsDns> seedsDns,
             Set<Integer> metadataVoters,
+            Duration bootstrapDelay,
             long metadataLogBytesMax) {
         public Cluster {
             seeds = List.copyOf(seeds);

@@ -35,6 +35,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
             "client.connection-bytes",
             "client.pending-bytes",
             "client.pending-requests",
+            "cluster.quorum-size",
             "follower-read",
             "leader-balance.cycle-interval",
             "leader-balance.enabled",
@@ -53,6 +54,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
 
     /** Of those, what the controller goes by. */
     private static final Set<String> OF_CONTROLLER = Set.of(
+            "cluster.quorum-size",
             "leader-balance.cycle-interval",
             "leader-balance.enabled",
             "leader-balance.moves-per-cycle",

@@ -133,10 +133,16 @@ final class SettingsReader {
                         intBetween("moves-per-broker", 1, 1_000),
                         durationBetween("replica-replacement-delay", Duration.ofSeconds(1), Duration.ofDays(365)),
                         isAutomatic("replica-rebalance"),
-                        cluster.metadataVoters()),
+                        quorumSize()),
                 moveThrottle(),
                 ConfigFactory.empty());
         return problems.isEmpty() ? AkkaOverlay.applyTo(settings, all) : settings;
+    }
+
+    private int quorumSize() {
+        int size = intBetween("cluster.quorum-size", 1, 5);
+        check(size % 2 == 1, "cluster.quorum-size", "is " + size + ", but must be 1, 3 or 5");
+        return size | 1;
     }
 
     private long moveThrottle() {
@@ -229,6 +235,7 @@ final class SettingsReader {
                 seeds,
                 seedsDns,
                 voters,
+                durationBetween("cluster.bootstrap-delay", Duration.ZERO, Duration.ofMinutes(10)),
                 bytesBetween("cluster.metadata-log-size", 4 * KIB, 1L << 30));
     }
 

@@ -2,17 +2,19 @@ package io.millrace.broker.data;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whose data a directory holds; {@code broker.json} in it.
+ * The contents of {@code broker.json}, which records the owner of a data directory.
  *
  * @param formatVersion of the directory's layout
- * @param directoryId random; a broker that comes back with another one has lost its data
- * @param clusterId null until the broker was registered for the first time
- * @param registeredAt an entry of the metadata by which the directory was registered, and no replica placed on it before; null
- *     until then, and in directories that are older than this field
+ * @param directoryId random; a broker that returns with another id has lost its data
+ * @param configuredVoters the last accepted value of {@code cluster.metadata-voters}
+ * @param cluster null until the broker has bootstrapped or found a cluster
+ * @param registeredAt a metadata log index at which the directory was registered and held no replica yet; null until then
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 record BrokerStamp(
@@ -20,15 +22,30 @@ record BrokerStamp(
         @JsonProperty(value = "brokerId", required = true) int brokerId,
         @JsonProperty(value = "directoryId", required = true) String directoryId,
         @JsonProperty(value = "clusterName", required = true) String clusterName,
-        @JsonProperty("clusterId") @Nullable String clusterId,
+        @JsonProperty(value = "configuredVoters", required = true) Set<Integer> configuredVoters,
+        @JsonProperty("cluster") @Nullable ClusterRecord cluster,
         @JsonProperty("registeredAt") @Nullable Long registeredAt) {
-    static final int FORMAT_VERSION = 1;
+    static final int FORMAT_VERSION = 2;
 
-    static BrokerStamp first(int brokerId, String clusterName) {
-        return new BrokerStamp(FORMAT_VERSION, brokerId, UUID.randomUUID().toString(), clusterName, null, null);
+    BrokerStamp {
+        configuredVoters = new TreeSet<>(configuredVoters);
     }
 
-    BrokerStamp registered(String id, long index) {
-        return new BrokerStamp(formatVersion, brokerId, directoryId, clusterName, id, index);
+    static BrokerStamp first(int brokerId, String clusterName, Set<Integer> configuredVoters) {
+        return new BrokerStamp(
+                FORMAT_VERSION, brokerId, UUID.randomUUID().toString(), clusterName, configuredVoters, null, null);
+    }
+
+    BrokerStamp withConfiguredVoters(Set<Integer> voters) {
+        return new BrokerStamp(formatVersion, brokerId, directoryId, clusterName, voters, cluster, registeredAt);
+    }
+
+    BrokerStamp withCluster(ClusterRecord record) {
+        return new BrokerStamp(
+                formatVersion, brokerId, directoryId, clusterName, configuredVoters, record, registeredAt);
+    }
+
+    BrokerStamp registered(long index) {
+        return new BrokerStamp(formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, index);
     }
 }

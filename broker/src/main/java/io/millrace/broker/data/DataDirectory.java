@@ -2,8 +2,11 @@ package io.millrace.broker.data;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.InvalidSettingsException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -16,7 +19,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +41,7 @@ public final class DataDirectory implements AutoCloseable {
 
     private final Path path;
     private final FileChannel lockChannel;
-    private BrokerStamp stamp;
+    private volatile BrokerStamp stamp;
 
     private DataDirectory(Path path, FileChannel lockChannel, BrokerStamp stamp) {
         this.path = path;
@@ -45,14 +52,23 @@ public final class DataDirectory implements AutoCloseable {
     /**
      * Creates the directory if it is not there, locks it, and makes sure that it is this broker's.
      *
-     * @throws RefusedException if another process has it, or it is another broker's or another cluster's, or cannot be used
+     * @throws RefusedException if another process has locked it, or it cannot be used
+     * @throws InvalidSettingsException if the settings contradict what the directory records
      */
-    public static DataDirectory open(Path path, int brokerId, String clusterName) {
+    public static DataDirectory open(BrokerSettings settings) {
+        Path path = settings.dataDir();
         FileChannel lock = null;
         try {
             createDirectories(path);
             lock = lock(path);
-            BrokerStamp stamp = stamp(path, brokerId, clusterName);
+            Optional<BrokerStamp> found = readAndCheck(settings);
+            Set<Integer> voters = settings.cluster().metadataVoters();
+            BrokerStamp stamp = found.map(known -> known.withConfiguredVoters(voters))
+                    .orElseGet(() -> BrokerStamp.first(
+                            settings.brokerId(), settings.cluster().name(), voters));
+            if (!found.equals(Optional.of(stamp))) {
+                write(path, stamp);
+            }
             DataDirectory directory = new DataDirectory(path, lock, stamp);
             lock = null;
             return directory;
@@ -61,6 +77,21 @@ public final class DataDirectory implements AutoCloseable {
                     "cannot use the data directory " + path.toAbsolutePath() + ": " + describe(e), e);
         } finally {
             closeQuietly(lock);
+        }
+    }
+
+    /**
+     * Checks the settings against the data directory, if it exists, without locking or changing it.
+     *
+     * @throws RefusedException if the directory cannot be read
+     * @throws InvalidSettingsException if the settings contradict what the directory records
+     */
+    public static void check(BrokerSettings settings) {
+        try {
+            readAndCheck(settings);
+        } catch (IOException e) {
+            throw new RefusedException(
+                    "cannot read the data directory " + settings.dataDir().toAbsolutePath() + ": " + describe(e), e);
         }
     }
 
@@ -83,45 +114,72 @@ public final class DataDirectory implements AutoCloseable {
         return stamp.directoryId();
     }
 
-    /** Empty until this broker was registered for the first time. */
-    public synchronized Optional<String> clusterId() {
-        return Optional.ofNullable(stamp.clusterId());
+    /** The cluster that this directory belongs to; empty until the broker has bootstrapped or found one. */
+    public Optional<ClusterRecord> cluster() {
+        return Optional.ofNullable(stamp.cluster());
     }
 
-    /** Whether this directory belongs to a cluster, and may hold its replicas. */
-    public synchronized boolean isRegistered() {
-        return stamp.clusterId() != null;
+    /** The id of {@link #cluster()}. */
+    public Optional<String> clusterId() {
+        return cluster().map(cluster -> cluster.identity().clusterId());
+    }
+
+    /** Whether the controller has registered this directory, so that it may hold replicas. */
+    public boolean isRegistered() {
+        return stamp.registeredAt() != null;
     }
 
     /** Topics with a larger id were made when this directory was there already; of older ones it has lost all that it lacks. */
-    public synchronized long registeredAt() {
+    public long registeredAt() {
         Long index = stamp.registeredAt();
         return index == null ? 0 : index;
     }
 
     /**
-     * Writes down which cluster this is, for ever.
+     * Binds this directory to a cluster, permanently.
      *
-     * @param index of the metadata, when it was registered
-     * @throws RefusedException if it has another cluster's id already, or cannot be written
+     * @throws RefusedException if the file cannot be written
+     * @throws IllegalStateException if it belongs to a cluster already
      */
-    public synchronized void register(String clusterId, long index) {
-        Optional<String> known = clusterId();
-        if (known.isPresent() && !known.get().equals(clusterId)) {
-            throw new RefusedException(
-                    "the data directory " + path.toAbsolutePath() + " belongs to cluster " + known.get()
-                            + ", but the brokers found are cluster " + clusterId
-                            + ": check millrace.data-dir and millrace.cluster.seeds");
+    public synchronized void bind(ClusterRecord cluster) {
+        if (stamp.cluster() != null) {
+            throw new IllegalStateException("the data directory already belongs to cluster "
+                    + clusterId().orElseThrow());
         }
-        if (known.isEmpty()) {
-            BrokerStamp complete = stamp.registered(clusterId, index);
-            try {
-                write(path, complete);
-            } catch (IOException e) {
-                throw new RefusedException("cannot write " + path.resolve("broker.json") + ": " + describe(e), e);
-            }
-            stamp = complete;
+        replace(stamp.withCluster(cluster));
+    }
+
+    /**
+     * Stores this membership if it is newer than the stored one and differs from it.
+     *
+     * @throws RefusedException if the file cannot be written
+     */
+    public synchronized void updateMembers(KnownMembers members) {
+        ClusterRecord cluster = stamp.cluster();
+        if (cluster != null && members.supersedes(cluster.members())) {
+            replace(stamp.withCluster(new ClusterRecord(cluster.identity(), members)));
         }
+    }
+
+    /**
+     * Records the first registration; later calls do nothing.
+     *
+     * @param index the metadata log index of the registration
+     * @throws RefusedException if the file cannot be written
+     */
+    public synchronized void register(long index) {
+        if (!isRegistered()) {
+            replace(stamp.registered(index));
+        }
+    }
+
+    private void replace(BrokerStamp next) {
+        try {
+            write(path, next);
+        } catch (IOException e) {
+            throw new RefusedException("cannot write " + path.resolve("broker.json") + ": " + describe(e), e);
+        }
+        stamp = next;
     }
 
     /** Gives the directory free for others. */
@@ -176,35 +234,62 @@ public final class DataDirectory implements AutoCloseable {
         return text.matches("[0-9]+") ? Optional.of(text) : Optional.empty();
     }
 
-    private static BrokerStamp stamp(Path path, int brokerId, String clusterName) throws IOException {
-        Path file = path.resolve("broker.json");
+    private static Optional<BrokerStamp> readAndCheck(BrokerSettings settings) throws IOException {
+        Path file = settings.dataDir().resolve("broker.json").toAbsolutePath();
         if (!Files.exists(file)) {
-            BrokerStamp stamp = BrokerStamp.first(brokerId, clusterName);
-            write(path, stamp);
-            return stamp;
+            return Optional.empty();
         }
+        String directory = "the data directory " + settings.dataDir().toAbsolutePath();
         BrokerStamp stamp;
         try {
-            stamp = JSON.readValue(Files.readAllBytes(file), BrokerStamp.class);
+            JsonNode json = JSON.readTree(Files.readAllBytes(file));
+            JsonNode version = json.path("formatVersion");
+            if (version.isInt() && version.intValue() != BrokerStamp.FORMAT_VERSION) {
+                throw new RefusedException(directory + " has format version " + version
+                        + "; this release reads version " + BrokerStamp.FORMAT_VERSION
+                        + ". Use the release that wrote it, or an empty directory");
+            }
+            stamp = JSON.treeToValue(json.isObject() ? json : JSON.createObjectNode(), BrokerStamp.class);
         } catch (JsonProcessingException e) {
             throw new RefusedException(
-                    file.toAbsolutePath() + " is damaged, so it is not known whose data this is: "
-                            + e.getOriginalMessage(),
-                    e);
+                    file + " is damaged, so the owner of the data is unknown: " + e.getOriginalMessage(), e);
         }
-        if (stamp.formatVersion() != BrokerStamp.FORMAT_VERSION) {
-            throw new RefusedException("the data directory " + path.toAbsolutePath() + " has format version "
-                    + stamp.formatVersion() + "; this release reads version " + BrokerStamp.FORMAT_VERSION);
+        List<String> conflicts = conflicts(stamp, settings).stream()
+                .map(conflict -> directory + " belongs to " + conflict)
+                .toList();
+        if (!conflicts.isEmpty()) {
+            throw new InvalidSettingsException(conflicts);
         }
-        if (stamp.brokerId() != brokerId) {
-            throw new RefusedException("the data directory " + path.toAbsolutePath() + " belongs to broker "
-                    + stamp.brokerId() + ", but millrace.broker-id is " + brokerId);
+        return Optional.of(stamp);
+    }
+
+    private static List<String> conflicts(BrokerStamp stamp, BrokerSettings settings) {
+        String advice = "; start the broker with its own configuration file, or change millrace.data-dir";
+        List<String> conflicts = new ArrayList<>();
+        if (stamp.brokerId() != settings.brokerId()) {
+            conflicts.add("broker " + stamp.brokerId() + ", but millrace.broker-id is " + settings.brokerId() + advice);
         }
-        if (!stamp.clusterName().equals(clusterName)) {
-            throw new RefusedException("the data directory " + path.toAbsolutePath() + " belongs to a cluster named '"
-                    + stamp.clusterName() + "', but millrace.cluster.name is '" + clusterName + "'");
+        String name = settings.cluster().name();
+        if (!stamp.clusterName().equals(name)) {
+            conflicts.add("a cluster named '" + stamp.clusterName() + "', but millrace.cluster.name is '" + name + "'"
+                    + advice);
         }
-        return stamp;
+        ClusterRecord cluster = stamp.cluster();
+        Set<Integer> voters = new TreeSet<>(settings.cluster().metadataVoters());
+        if (cluster != null
+                && !List.of(
+                                stamp.configuredVoters(),
+                                cluster.identity().initialVoters(),
+                                cluster.members().voters())
+                        .contains(voters)) {
+            conflicts.add(
+                    "a cluster with the metadata voters " + cluster.members().voters()
+                            + ", but millrace.cluster.metadata-voters changed from " + stamp.configuredVoters() + " to "
+                            + voters
+                            + ". That setting only bootstraps a new cluster: restore it (is a configuration file missing?), and"
+                            + " change the voters with 'millrace cluster voters'");
+        }
+        return conflicts;
     }
 
     /** All or nothing, also if the machine dies meanwhile. */

@@ -49,23 +49,17 @@ public final class Groups {
     private final PartitionGateway gateway;
     private final TopicChanges changes;
     private final GroupMachine.Limits limits;
-    private final int brokersExpected;
 
-    /**
-     * @param metadata fails if this broker does not know it yet
-     * @param brokersExpected in this cluster, at least, though perhaps not all have come yet: while it is founded, the first group waits for them
-     */
+    /** @param metadata fails if this broker does not know it yet */
     public Groups(
             Supplier<ClusterMetadata> metadata,
             PartitionGateway gateway,
             TopicChanges changes,
-            GroupMachine.Limits limits,
-            int brokersExpected) {
+            GroupMachine.Limits limits) {
         this.metadata = metadata;
         this.gateway = gateway;
         this.changes = changes;
         this.limits = limits;
-        this.brokersExpected = brokersExpected;
     }
 
     /** One coordinator's groups. */
@@ -191,8 +185,8 @@ public final class Groups {
         if (there.isPresent() || !begins) {
             return CompletableFuture.completedFuture(there);
         }
-        int replicas = Math.min(
-                REPLICATION_FACTOR, Math.max(brokersExpected, known.brokers().size()));
+        // The controller adds replicas when the cluster grows.
+        int replicas = Math.min(REPLICATION_FACTOR, known.knownBrokers().size());
         return changes.create(
                         TopicName.GROUPS,
                         PARTITIONS,

@@ -11,6 +11,7 @@ import io.millrace.broker.routing.Inspection;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.controller.ControllerCommand;
 import io.millrace.controller.metadata.BrokerState;
+import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.replica.PartitionStatus;
 import io.millrace.partition.replica.ReplicaId;
@@ -21,6 +22,8 @@ import io.millrace.protocol.v1.AlterBrokerConfigResponse;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterTopicResponse;
 import io.millrace.protocol.v1.BrokerShare;
+import io.millrace.protocol.v1.ChangeVoterRequest;
+import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.CreateTopicResponse;
 import io.millrace.protocol.v1.DeleteTopicRequest;
@@ -37,10 +40,13 @@ import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ListReassignmentsResponse;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTopicsResponse;
+import io.millrace.protocol.v1.ListVotersRequest;
+import io.millrace.protocol.v1.ListVotersResponse;
 import io.millrace.protocol.v1.MovePlan;
 import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.PartitionReplicas;
 import io.millrace.protocol.v1.PartitionState;
+import io.millrace.protocol.v1.QuorumMember;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceLeadersResponse;
@@ -58,7 +64,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntPredicate;
@@ -78,7 +83,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
     private final Inspection inspection;
     private final Deadlines deadlines;
     private final IntPredicate alive;
-    private final Set<Integer> metadataVoters;
+
     private final LiveSettings settings;
 
     AdminFrontDoor(
@@ -89,11 +94,10 @@ final class AdminFrontDoor implements AdminServicePowerApi {
             Inspection inspection,
             Deadlines deadlines,
             IntPredicate alive,
-            Set<Integer> metadataVoters,
             LiveSettings settings) {
         this.settings = settings;
         this.alive = alive;
-        this.metadataVoters = metadataVoters;
+
         this.topics = topics;
         this.changes = changes;
         this.leaderChanges = leaderChanges;
@@ -294,8 +298,36 @@ final class AdminFrontDoor implements AdminServicePowerApi {
 
     @Override
     public CompletionStage<ListBrokersResponse> listBrokers(ListBrokersRequest request, Metadata metadata) {
+        return CompletableFuture.completedFuture(MoveConversions.brokers(topics.metadata(), leaders, alive));
+    }
+
+    @Override
+    public CompletionStage<ListVotersResponse> listVoters(ListVotersRequest request, Metadata metadata) {
+        ClusterMetadata known = topics.metadata();
+        ListVotersResponse.Builder response = ListVotersResponse.newBuilder();
+        known.quorum().roles().forEach((broker, role) -> response.addMembersBuilder()
+                .setBroker(broker)
+                .setRole(QuorumMember.Role.valueOf(role.name()))
+                .setAlive(alive.test(broker)));
         return CompletableFuture.completedFuture(
-                MoveConversions.brokers(topics.metadata(), leaders, alive, metadataVoters));
+                response.setQuorumSize(settings.get().moves().quorumSize()).build());
+    }
+
+    @Override
+    public CompletionStage<ChangeVoterResponse> addVoter(ChangeVoterRequest request, Metadata metadata) {
+        return setVoter(request.getBroker(), true, metadata);
+    }
+
+    @Override
+    public CompletionStage<ChangeVoterResponse> removeVoter(ChangeVoterRequest request, Metadata metadata) {
+        return setVoter(request.getBroker(), false, metadata);
+    }
+
+    private CompletionStage<ChangeVoterResponse> setVoter(int broker, boolean voter, Metadata metadata) {
+        return changes.setVoter(broker, voter, timeout(metadata)).thenApply(changed -> ChangeVoterResponse.newBuilder()
+                .setChanged(changed)
+                .addAllTargetVoters(topics.metadata().quorum().target())
+                .build());
     }
 
     private static PartitionState state(int partition, Optional<PartitionStatus> leader) {

@@ -20,6 +20,7 @@ final class Conversions {
         Topic.Builder told = Topic.newBuilder()
                 .setName(topic.name())
                 .setId(topic.id())
+                .setUuid(topic.uuid().toString())
                 .setReplicationFactor(topic.replicationFactor())
                 .putAllSettings(TopicSettings.of(topic.settings()).toMap());
         for (int number = 0; number < topic.partitionCount(); number++) {

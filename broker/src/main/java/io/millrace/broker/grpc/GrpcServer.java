@@ -37,13 +37,14 @@ import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /** Puts the services together behind the client port. */
 public final class GrpcServer {
@@ -58,9 +59,11 @@ public final class GrpcServer {
     /**
      * What the services stand on.
      *
+     * @param clusterId empty until this broker has found its cluster
      * @param errors hears the reason of each failure that a client is told of
      */
     public record Backend(
+            Supplier<Optional<String>> clusterId,
             TopicLookup topics,
             PartitionGateway gateway,
             LeaderView leaders,
@@ -70,7 +73,6 @@ public final class GrpcServer {
             Groups groups,
             Inspection inspection,
             IntPredicate alive,
-            Set<Integer> metadataVoters,
             Health health,
             DiskReport disk,
             AnswerMemory answers,
@@ -180,7 +182,7 @@ public final class GrpcServer {
                 () -> live.get().frontDoor().pendingBytesMax());
         serveLinks(links, new LinkCalls(messages, reads, memory, faults, settings.requestBytesMax()), system, settings);
         RequestMemory unbounded = new RequestMemory(() -> Long.MAX_VALUE, () -> Long.MAX_VALUE);
-        return request -> {
+        return new ClusterIdFilter(backend.clusterId(), faults, system).around(request -> {
             String connection = connectionOf(request);
             // Others are small, and must get through when producers have filled the memory.
             RequestMemory.Hold hold = (calls(request, "Produce") ? memory : unbounded).open(connection);
@@ -188,7 +190,7 @@ public final class GrpcServer {
             boolean isOfRecords = calls(request, "Produce") || calls(request, "Fetch") || calls(request, "Subscribe");
             return (isOfRecords ? accounts.serve(limited, connection, services) : services.apply(limited))
                     .whenComplete((response, thrown) -> hold.answered());
-        };
+        });
     }
 
     private static void serveLinks(ClientLinks links, LinkCalls calls, ActorSystem<?> system, BrokerSettings settings) {
@@ -215,7 +217,6 @@ public final class GrpcServer {
                 backend.inspection(),
                 deadlines,
                 backend.alive(),
-                backend.metadataVoters(),
                 live);
     }
 

@@ -9,6 +9,7 @@ import io.millrace.broker.Failure;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
@@ -57,6 +58,8 @@ public final class JsonActions {
         actions.add("drain-broker", DrainBrokerRequest.getDefaultInstance(), admin::drainBroker);
         actions.add("undrain-broker", UndrainBrokerRequest.getDefaultInstance(), admin::undrainBroker);
         actions.add("unregister-broker", UnregisterBrokerRequest.getDefaultInstance(), admin::unregisterBroker);
+        actions.add("add-voter", ChangeVoterRequest.getDefaultInstance(), admin::addVoter);
+        actions.add("remove-voter", ChangeVoterRequest.getDefaultInstance(), admin::removeVoter);
         actions.add("alter-broker-config", AlterBrokerConfigRequest.getDefaultInstance(), admin::alterBrokerConfig);
         actions.add("delete-group", DeleteGroupRequest.getDefaultInstance(), groups::deleteGroup);
         actions.add("reset-offsets", ResetOffsetsRequest.getDefaultInstance(), groups::resetOffsets);

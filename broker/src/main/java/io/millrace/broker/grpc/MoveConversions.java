@@ -22,7 +22,6 @@ import io.millrace.protocol.v1.ReplicaShare;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
@@ -97,11 +96,11 @@ final class MoveConversions {
             case DRAIN -> Reassignment.Cause.DRAIN;
             case LOSS -> Reassignment.Cause.LOSS;
             case BALANCE -> Reassignment.Cause.BALANCE;
+            case GROWTH -> Reassignment.Cause.GROWTH;
         };
     }
 
-    static ListBrokersResponse brokers(
-            ClusterMetadata metadata, LeaderView leaders, IntPredicate alive, Set<Integer> metadataVoters) {
+    static ListBrokersResponse brokers(ClusterMetadata metadata, LeaderView leaders, IntPredicate alive) {
         Map<Integer, Integer> replicas = new HashMap<>();
         Map<Integer, Integer> led = new HashMap<>();
         Map<Integer, Integer> moving = new HashMap<>();
@@ -138,7 +137,7 @@ final class MoveConversions {
                     .setReplicas(replicas.getOrDefault(id, 0))
                     .setLeaders(led.getOrDefault(id, 0))
                     .setMoving(moving.getOrDefault(id, 0))
-                    .setVotesOnMetadata(metadataVoters.contains(id))
+                    .setVotesOnMetadata(metadata.quorum().includes(id))
                     .setWaitsFor(obstacles.of(id).orElse("")));
         }
         return response.build();

@@ -8,6 +8,7 @@ import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status;
 import io.millrace.broker.Failure;
+import io.millrace.protocol.ClusterIdHeader;
 import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.v1.Error;
 import io.millrace.protocol.v1.ErrorReason;
@@ -189,6 +190,16 @@ final class Statuses {
         } else if (failure instanceof Failure.ReassignmentRefused f) {
             return told(Status.Code.FAILED_PRECONDITION, ErrorReason.REASSIGNMENT_REFUSED, f.problem())
                     .with("problem", f.problem());
+        } else if (failure instanceof Failure.VoterChangeRefused f) {
+            return told(Status.Code.FAILED_PRECONDITION, ErrorReason.VOTER_CHANGE_REFUSED, f.problem())
+                    .with("problem", f.problem());
+        } else if (failure instanceof Failure.InconsistentClusterId f) {
+            return told(
+                            Status.Code.FAILED_PRECONDITION,
+                            ErrorReason.INCONSISTENT_CLUSTER_ID,
+                            ClusterIdHeader.mismatch(f.expected(), f.actual()))
+                    .with("expected_cluster_id", f.expected())
+                    .with("cluster_id", f.actual());
         } else if (failure instanceof Failure.DuplicateTooOld f) {
             return told(
                             Status.Code.ALREADY_EXISTS,

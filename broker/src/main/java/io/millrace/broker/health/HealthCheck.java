@@ -5,6 +5,7 @@ import io.millrace.broker.disk.DiskReserve;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.replica.DiskSpace;
 import io.millrace.partition.replica.PartitionStatus;
@@ -21,7 +22,6 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
@@ -48,7 +48,6 @@ final class HealthCheck {
             int brokerId,
             List<String> missing,
             ClusterMetadata metadata,
-            Set<Integer> metadataVoters,
             IntPredicate alive,
             Function<PartitionKey, Optional<Leader>> leaders,
             Map<ReplicaId, Optional<PartitionStatus>> statuses,
@@ -122,17 +121,15 @@ final class HealthCheck {
                 .filter(broker -> !seen.alive().test(broker))
                 .forEach(broker -> found(Problem.BROKER_DOWN, "broker " + broker, "cannot be reached"));
         OptionalInt controller = seen.metadata().controllerId();
-        List<Integer> voters = seen.metadataVoters().stream()
-                .filter(seen.alive()::test)
-                .sorted()
-                .toList();
-        if (voters.size() <= seen.metadataVoters().size() / 2) {
+        MetadataQuorum quorum = seen.metadata().quorum();
+        List<Integer> voters =
+                quorum.voters().stream().filter(seen.alive()::test).toList();
+        if (voters.size() <= quorum.voters().size() / 2 && !quorum.voters().isEmpty()) {
             // Where it runs it does not notice until something is asked of it.
             found(
                     Problem.NO_CONTROLLER,
                     "controller",
-                    "of the metadata-voters " + new TreeSet<>(seen.metadataVoters()) + " only " + voters
-                            + " can be reached");
+                    "of the metadata voters " + quorum.voters() + " only " + voters + " can be reached");
         } else if (controller.isEmpty() || !seen.alive().test(controller.getAsInt())) {
             found(
                     Problem.CONTROLLER_CHANGES,

@@ -55,7 +55,6 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
             int brokerId,
             Readiness readiness,
             MetadataView metadata,
-            Set<Integer> metadataVoters,
             IntPredicate alive,
             LeaderView leaders,
             Inspection inspection,
@@ -160,7 +159,6 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
                         .map(Readiness.Condition::missing)
                         .toList(),
                 sources.metadata().current(),
-                sources.metadataVoters(),
                 sources.alive(),
                 sources.leaders()::leaderOf,
                 message.statuses(),

@@ -4,8 +4,7 @@ package io.millrace.broker.health;
 public enum Problem {
     BROKER_NOT_READY(
             Severity.CRITICAL,
-            "If this lasts after a start: a majority of millrace.cluster.seeds, or with seeds-dns of the metadata-voters, must run and"
-                    + " reach each other; the broker's log says whom it waits for."),
+            "If this lasts after a start: a majority of the metadata voters must run and reach each other. The broker's log says what it is waiting for."),
     NO_LEADER(
             Severity.CRITICAL,
             "Start the brokers that hold its replicas: a majority of them elects a leader. Right after a failure it takes seconds. If all"
@@ -14,11 +13,11 @@ public enum Problem {
                     + " A lost disk)."),
     NO_CONTROLLER(
             Severity.CRITICAL,
-            "Start the brokers of millrace.cluster.metadata-voters: topics cannot be changed, and brokers cannot join, until a"
+            "Start the metadata voters (millrace cluster voters list): topics cannot be changed, and brokers cannot join, until a"
                     + " majority of them runs. Records are written and read meanwhile."),
     CONTROLLER_CHANGES(
             Severity.WARNING,
-            "Nothing: another broker takes over within some twenty seconds. Topics cannot be changed until then."),
+            "Nothing: another broker takes over within ten seconds of a crash, or forty if the broker is only silent. Topics cannot be changed until then."),
     DISK_FULL(
             Severity.CRITICAL,
             "Make room on the disk of millrace.data-dir: delete topics, keep less of them (millrace topic alter TOPIC --setting"
@@ -43,7 +42,7 @@ public enum Problem {
             "Nothing, if the broker has just started: it reads its log. If this lasts, look at the disk and at the broker's log."),
     UNDER_REPLICATED(
             Severity.WARNING,
-            "Start the brokers that cannot be reached. One that is gone for good, and none of the metadata-voters, is replaced by"
+            "Start the brokers that cannot be reached. One that is gone for good is replaced by"
                     + " millrace broker decommission BROKER. A replica that lacks entries catches up by itself; if it lacks no fewer"
                     + " after some minutes, see whether its broker has another problem, such as DISK_FULL or FAILED_REPLICA, and its"
                     + " log."),

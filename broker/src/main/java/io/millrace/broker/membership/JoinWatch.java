@@ -14,8 +14,8 @@ import java.util.function.Supplier;
  * hear of it: then they ignore the newcomer, which would wait for ever to be told that it is up.
  */
 public final class JoinWatch {
-    /** Others may have to be removed first, which takes some ten seconds. */
-    static final Duration PATIENCE = Duration.ofSeconds(30);
+    /** An unreachable member may have to be removed first, which the split brain resolver does after 35 s. */
+    static final Duration PATIENCE = Duration.ofSeconds(90);
 
     enum Look {
         NOW

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The oldest member has it, and Akka has it hand over to whoever asks. A broker that stood still while the others removed it does not know that it
  * is no member any more: it asks when it goes on, and nobody in the cluster has it then. So the oldest begins anew, and the next one
- * takes its place. See decision 007.
+ * takes its place. See decision 036.
  */
 public final class SingletonWatch {
     static final Duration LOOKS_EVERY = Duration.ofSeconds(3);
@@ -45,23 +45,13 @@ public final class SingletonWatch {
 
     private record Found(boolean all) implements Command {}
 
-    /**
-     * @param path of the actor
-     * @param role of the members of which the oldest has it; empty for all
-     */
-    public record Singleton(String path, String role) {}
-
     private SingletonWatch() {}
 
-    public static Behavior<?> of(ActorSystem<?> system, List<Singleton> singletons) {
+    /** @param paths of the singleton actors */
+    public static Behavior<?> of(ActorSystem<?> system, List<String> paths) {
         Cluster cluster = Cluster.get(system);
         return create(
-                () -> singletons.stream()
-                        .filter(singleton -> isOldest(cluster, singleton.role()))
-                        .map(Singleton::path)
-                        .toList(),
-                path -> runs(system, path),
-                () -> Removal.accept(system));
+                () -> isOldest(cluster) ? paths : List.of(), path -> runs(system, path), () -> Removal.accept(system));
     }
 
     /** A busy broker may not say so in time; it says at once that there is none. */
@@ -71,12 +61,10 @@ public final class SingletonWatch {
                         || identity.getActorRef().isPresent());
     }
 
-    private static boolean isOldest(Cluster cluster, String role) {
+    private static boolean isOldest(Cluster cluster) {
         Member self = cluster.selfMember();
         return self.status().equals(MemberStatus.up())
-                && (role.isEmpty() || self.hasRole(role))
                 && StreamSupport.stream(cluster.state().getMembers().spliterator(), false)
-                        .filter(member -> role.isEmpty() || member.hasRole(role))
                         .filter(member -> !Set.of(MemberStatus.joining(), MemberStatus.weaklyUp())
                                 .contains(member.status()))
                         .noneMatch(member -> member.isOlderThan(self));

@@ -2,102 +2,171 @@ package io.millrace.broker.membership;
 
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.Receive;
+import akka.cluster.Member;
 import akka.cluster.typed.Cluster;
-import io.millrace.controller.metadata.BrokerRegistration;
-import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.Endpoint;
+import io.millrace.partition.link.PeerLinks;
+import io.millrace.partition.replica.BrokerRole;
 import java.time.Duration;
-import java.util.Collection;
 import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Function;
+import java.util.function.BiFunction;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
- * Finds out that others are in a cluster without this broker, and has it go there if they are more than those who are here.
+ * The actor that probes the registered brokers to which this broker has no connection (decision 036).
  *
- * <p>Whom the others have removed does not always hear of it. And when two members lose each other, one of them stays: if it had only stood still, or
- * was cut off, the other may have founded the cluster anew by then, with those that had been away before; members of different clusters do not look for each other. So
- * a broker that misses some that the metadata knows asks them over HTTP. See decision 007.
+ * <p>Brokers of one cluster can end up in two Akka clusters, for example when one was paused while the others restarted.
+ * Akka never merges them, so the brokers of the smaller one restart and join the larger one. The probe also invites a
+ * broker that has lost its data directory; see {@link BootstrapService#noteRequest}.
  */
-public final class SplitWatch {
-    static final Duration LOOKS_EVERY = Duration.ofSeconds(3);
-
-    private static final Logger LOG = LoggerFactory.getLogger(SplitWatch.class);
+public final class SplitWatch extends AbstractBehavior<SplitWatch.Command> {
+    static final Duration PROBE_INTERVAL = Duration.ofMillis(500);
 
     sealed interface Command {}
 
-    private enum Look implements Command {
-        NOW
+    private enum Probe implements Command {
+        INSTANCE
     }
 
-    private record Answer(int asked, Set<Integer> there) implements Command {}
+    private record Probed(int brokerId, Optional<BrokerStatus> status) implements Command {}
 
-    private SplitWatch() {}
+    private final Supplier<BrokerStatus> self;
+    private final IntPredicate connected;
+    private final BiFunction<Integer, Endpoint, CompletionStage<Optional<BrokerStatus>>> probe;
+    private final Runnable rejoin;
+    private final Set<Integer> probesInFlight = new HashSet<>();
 
-    public static Behavior<?> of(ActorSystem<?> system, int self, Supplier<ClusterMetadata> metadata) {
+    /** The foreign cluster id that was last logged for each broker id. */
+    private final Map<Integer, String> loggedForeign = new HashMap<>();
+
+    public static Behavior<?> of(ActorSystem<?> system, BootstrapService service, PeerLinks links) {
         Cluster cluster = Cluster.get(system);
+        PeerClient client = new PeerClient(system);
         return create(
-                () -> FoundingRoutes.together(cluster.selfMember(), cluster.state()),
-                () -> metadata.get().brokers().values(),
-                broker -> ContactPoints.membersWithout(self, system.classicSystem(), broker),
+                () -> service.status(cluster),
+                broker -> isConnected(cluster, links, broker),
+                (broker, http) -> client.status(http, service.statusRequest(OptionalInt.of(broker))),
                 () -> Removal.accept(system));
     }
 
+    private static boolean isConnected(Cluster cluster, PeerLinks links, int broker) {
+        for (Member member : cluster.state().getMembers()) {
+            if (member.hasRole(BrokerRole.of(broker))
+                    && links.isConnected(member.address().hostPort())) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /**
-     * @param together with whom this broker is in a cluster and can reach, itself included; none while it is not up
-     * @param known all that there should be
-     * @param without with whom another one is in a cluster that this broker is no member of; none if it does not answer, or there is no such cluster
+     * @param connected whether the replication connection to a broker is open; it closes seconds before the failure
+     *     detector notices that a process has exited
+     * @param rejoin leaves this Akka cluster and restarts the broker
      */
     static Behavior<Command> create(
-            Supplier<Set<Integer>> together,
-            Supplier<Collection<BrokerRegistration>> known,
-            Function<BrokerRegistration, CompletionStage<Set<Integer>>> without,
-            Runnable beginAnew) {
+            Supplier<BrokerStatus> self,
+            IntPredicate connected,
+            BiFunction<Integer, Endpoint, CompletionStage<Optional<BrokerStatus>>> probe,
+            Runnable rejoin) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
-            timers.startTimerWithFixedDelay(Look.NOW, LOOKS_EVERY);
-            return Behaviors.receive(Command.class)
-                    .onMessageEquals(Look.NOW, () -> {
-                        askThoseWhoAreMissed(context, together.get(), known.get(), without);
-                        return Behaviors.same();
-                    })
-                    .onMessage(Answer.class, answer -> {
-                        Set<Integer> here = together.get();
-                        if (!isGreater(answer.there(), here)) {
-                            return Behaviors.same();
-                        }
-                        LOG.warn(
-                                "Brokers {} are in a cluster without this one, as broker {} says; here are only {}: joining them",
-                                answer.there(),
-                                answer.asked(),
-                                here);
-                        beginAnew.run();
-                        return Behaviors.stopped();
-                    })
-                    .build();
+            timers.startTimerWithFixedDelay(Probe.INSTANCE, PROBE_INTERVAL);
+            return new SplitWatch(context, self, connected, probe, rejoin);
         }));
     }
 
-    private static void askThoseWhoAreMissed(
+    private SplitWatch(
             ActorContext<Command> context,
-            Set<Integer> here,
-            Collection<BrokerRegistration> known,
-            Function<BrokerRegistration, CompletionStage<Set<Integer>>> without) {
-        for (BrokerRegistration broker : known) {
-            if (!here.isEmpty() && !here.contains(broker.brokerId())) {
-                context.pipeToSelf(
-                        without.apply(broker),
-                        (there, thrown) -> new Answer(broker.brokerId(), there == null ? Set.of() : there));
+            Supplier<BrokerStatus> self,
+            IntPredicate connected,
+            BiFunction<Integer, Endpoint, CompletionStage<Optional<BrokerStatus>>> probe,
+            Runnable rejoin) {
+        super(context);
+        this.self = self;
+        this.connected = connected;
+        this.probe = probe;
+        this.rejoin = rejoin;
+    }
+
+    @Override
+    public Receive<Command> createReceive() {
+        return newReceiveBuilder()
+                .onMessageEquals(Probe.INSTANCE, this::onProbe)
+                .onMessage(Probed.class, this::onProbed)
+                .build();
+    }
+
+    private Behavior<Command> onProbe() {
+        BrokerStatus status = self.get();
+        Set<Integer> here = status.availableBrokers();
+        if (here.isEmpty()) {
+            return this;
+        }
+        status.cluster().orElseThrow().members().httpEndpoints().forEach((broker, http) -> {
+            boolean missing = broker != status.brokerId() && !(here.contains(broker) && connected.test(broker));
+            if (missing && probesInFlight.add(broker)) {
+                getContext()
+                        .pipeToSelf(
+                                probe.apply(broker, http),
+                                (peer, failure) -> new Probed(broker, failure == null ? peer : Optional.empty()));
             }
+        });
+        return this;
+    }
+
+    private Behavior<Command> onProbed(Probed probed) {
+        probesInFlight.remove(probed.brokerId());
+        BrokerStatus status = self.get();
+        BrokerStatus peer = probed.status().orElse(null);
+        if (peer == null || peer.clusterId().isEmpty()) {
+            return this;
+        }
+        if (!peer.clusterId().equals(status.clusterId())) {
+            logForeign(probed.brokerId(), peer);
+            return this;
+        }
+        boolean isMemberThere = peer.members().stream().anyMatch(node -> node.brokerId() == status.brokerId());
+        if (isMemberThere || !isGreater(peer.availableBrokers(), status.availableBrokers())) {
+            return this;
+        }
+        getContext()
+                .getLog()
+                .warn(
+                        "Brokers {} have formed the cluster without this broker, whose side has only {}; restarting to join them",
+                        peer.availableBrokers(),
+                        status.availableBrokers());
+        rejoin.run();
+        return Behaviors.stopped();
+    }
+
+    private void logForeign(int brokerId, BrokerStatus peer) {
+        String clusterId = peer.clusterId().orElseThrow();
+        if (!clusterId.equals(loggedForeign.put(brokerId, clusterId))) {
+            getContext()
+                    .getLog()
+                    .error(
+                            "The address of broker {} leads to another cluster, {}, which is ignored. If broker {} lost its data"
+                                    + " directory, stop it, empty the directory and start it with millrace.cluster.seeds set",
+                            brokerId,
+                            clusterId,
+                            brokerId);
         }
     }
 
-    /** Whether the brokers here are to go there: of two clusters, one has to. Who is there as well does not count here. */
+    /** Whether this side must join the other. Exactly one of two sides must. A broker on both sides counts there. */
     static boolean isGreater(Set<Integer> there, Set<Integer> here) {
         Set<Integer> onlyHere = new TreeSet<>(here);
         onlyHere.removeAll(there);

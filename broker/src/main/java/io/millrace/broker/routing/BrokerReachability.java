@@ -10,8 +10,7 @@ import akka.actor.typed.javadsl.Receive;
 import akka.cluster.ClusterEvent;
 import akka.cluster.Member;
 import akka.cluster.UniqueAddress;
-import akka.cluster.typed.Cluster;
-import akka.cluster.typed.Subscribe;
+import io.millrace.controller.LocalReachability;
 import io.millrace.partition.replica.BrokerRole;
 import io.millrace.partition.replica.BrokerWatch;
 import java.util.function.Consumer;
@@ -41,10 +40,7 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
         this.directory = directory;
         this.watch = watch;
         this.onMemberUp = onMemberUp;
-        // Begins with what is, as if it all had happened just now.
-        Cluster.get(context.getSystem())
-                .subscriptions()
-                .tell(Subscribe.create(context.getSelf(), ClusterEvent.ClusterDomainEvent.class));
+        LocalReachability.subscribe(context);
     }
 
     @Override

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,7 +60,8 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     public record Gone(int brokerId) implements Command {}
 
     /** From the directory of another broker, which is to hear that it has arrived. */
-    record Claims(long number, List<Claim> claims, ActorRef<Command> from) implements Command, ControlMessage {
+    record Claims(String clusterId, long number, List<Claim> claims, ActorRef<Command> from)
+            implements Command, ControlMessage {
         Claims {
             claims = List.copyOf(claims);
         }
@@ -84,6 +86,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     private record Listing(Set<ActorRef<Command>> directories) implements Command {}
 
     private final int brokerId;
+    private final Supplier<String> clusterId;
     private final Map<PartitionKey, Leader> leaders;
     /** Of replicas here that lead now. */
     private final Map<PartitionKey, Claim> ownClaims = new HashMap<>();
@@ -96,14 +99,20 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private final TimerScheduler<Command> timers;
 
-    public static Behavior<Command> create(int brokerId, LeaderView view) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new LeaderDirectory(context, timers, brokerId, view)));
+    /** @param clusterId this broker's; claims from another cluster are dropped */
+    public static Behavior<Command> create(int brokerId, Supplier<String> clusterId, LeaderView view) {
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers -> new LeaderDirectory(context, timers, brokerId, clusterId, view)));
     }
 
     private LeaderDirectory(
-            ActorContext<Command> context, TimerScheduler<Command> timers, int brokerId, LeaderView view) {
+            ActorContext<Command> context,
+            TimerScheduler<Command> timers,
+            int brokerId,
+            Supplier<String> clusterId,
+            LeaderView view) {
         super(context);
+        this.clusterId = clusterId;
         this.timers = timers;
         this.brokerId = brokerId;
         this.leaders = view.leaders();
@@ -171,6 +180,9 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     }
 
     private Behavior<Command> onClaims(Claims message) {
+        if (!message.clusterId().equals(clusterId.get())) {
+            return this;
+        }
         for (Claim claim : message.claims()) {
             OptionalInt broker = claim.ref() == null ? OptionalInt.empty() : OptionalInt.of(claim.brokerId());
             if (claim.brokerId() != brokerId && merge(claim.key(), claim.term(), broker, claim.ref())) {
@@ -264,7 +276,11 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     }
 
     private void send(ActorRef<Command> peer, UntoldClaims claims) {
-        peer.tell(new Claims(claims.number(), claims.onTheWay(), getContext().getSelf()));
+        peer.tell(new Claims(
+                clusterId.get(),
+                claims.number(),
+                claims.onTheWay(),
+                getContext().getSelf()));
         if (!timers.isTimerActive(TellAgain.INSTANCE)) {
             timers.startSingleTimer(TellAgain.INSTANCE, TELL_AGAIN_AFTER);
         }

@@ -856,7 +856,7 @@ components:
                   partition: {$ref: "#/components/schemas/Count"}
                   from: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: That hold it now}
                   to: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: "That shall, the preferred leader first"}
-                  cause: {enum: [REQUESTED, DRAIN, LOSS, BALANCE]}
+                  cause: {enum: [REQUESTED, DRAIN, LOSS, BALANCE, GROWTH]}
                   waitsFor: {type: string, description: Why it does not move at the moment; empty if nothing is known to be in its way}
         controller:
           type: object

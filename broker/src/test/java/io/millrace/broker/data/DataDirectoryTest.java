@@ -3,9 +3,17 @@ package io.millrace.broker.data;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.InvalidSettingsException;
+import io.millrace.broker.config.SettingsLoader;
+import io.millrace.controller.metadata.Endpoint;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -13,25 +21,85 @@ class DataDirectoryTest {
     @TempDir
     private Path root = Path.of("unset");
 
+    private static final ClusterRecord CLUSTER =
+            new ClusterRecord(new ClusterIdentity("cluster-x", Set.of(1, 2, 3), Set.of()), members(5, 1, 2, 3));
+
+    private static KnownMembers members(long index, Integer... voters) {
+        return new KnownMembers(index, Set.of(voters), Set.of(voters), Map.of(2, new Endpoint("host", 9192)));
+    }
+
+    static DataDirectory open(Path path, int brokerId, String clusterName) {
+        return DataDirectory.open(settings(path, brokerId, clusterName, "1,2,3"));
+    }
+
+    private static BrokerSettings settings(Path path, int brokerId, String clusterName, String voters) {
+        return SettingsLoader.load(
+                Optional.empty(),
+                Map.of(),
+                Map.of(
+                        "millrace.data-dir",
+                        path.toString(),
+                        "millrace.broker-id",
+                        Integer.toString(brokerId),
+                        "millrace.cluster.name",
+                        clusterName,
+                        "millrace.cluster.seeds",
+                        "seed:9192",
+                        "millrace.cluster.metadata-voters",
+                        voters));
+    }
+
+    @Test
+    void onlyANewerMembershipReplacesTheStoredOne() {
+        try (DataDirectory directory = open(root, 1, "c")) {
+            directory.bind(CLUSTER);
+            directory.updateMembers(members(9, 1, 2, 4));
+            directory.updateMembers(members(8, 1)); // the log is replayed from its start
+        }
+        try (DataDirectory again = open(root, 1, "c")) {
+            assertThat(again.cluster().orElseThrow().members()).isEqualTo(members(9, 1, 2, 4));
+        }
+    }
+
+    @Test
+    void votersThatContradictTheClusterAreRefused() {
+        DataDirectory.open(settings(root, 1, "c", "1")).close();
+        try (DataDirectory directory = DataDirectory.open(settings(root, 1, "c", "9"))) { // not bound yet
+            directory.bind(CLUSTER);
+            directory.updateMembers(members(9, 1, 2, 4));
+        }
+
+        assertThatThrownBy(() -> DataDirectory.check(settings(root, 1, "c", "1")))
+                .isInstanceOf(InvalidSettingsException.class)
+                .hasMessageContainingAll(
+                        "voters [1, 2, 4]", "millrace.cluster.metadata-voters changed from [9] to [1]");
+        for (String accepted : List.of("9", "1,2,3", "1,2,4")) { // unchanged, initial, current
+            DataDirectory.open(settings(root, 1, "c", accepted)).close();
+        }
+    }
+
     @Test
     void aDirectoryKeepsItsIdentity() {
         String id;
-        try (DataDirectory first = DataDirectory.open(root.resolve("new/data"), 1, "c")) {
+        try (DataDirectory first = open(root.resolve("new/data"), 1, "c")) {
             id = first.directoryId();
             assertThat(first.clusterId()).isEmpty();
-            first.register("cluster-x", 7);
+            first.bind(CLUSTER);
+            first.register(7);
         }
-        try (DataDirectory again = DataDirectory.open(root.resolve("new/data"), 1, "c")) {
+        try (DataDirectory again = open(root.resolve("new/data"), 1, "c")) {
             assertThat(again.directoryId()).isEqualTo(id);
             assertThat(again.clusterId()).contains("cluster-x");
-            again.register("cluster-x", 7);
+            again.register(8);
+            assertThat(again.registeredAt()).isEqualTo(7);
+            assertThatThrownBy(() -> again.bind(CLUSTER)).isInstanceOf(IllegalStateException.class);
         }
     }
 
     @Test
     void aDirectoryInUseIsRefusedWithTheProcessThatUsesIt() {
-        try (DataDirectory held = DataDirectory.open(root, 1, "c")) {
-            assertThatThrownBy(() -> DataDirectory.open(root, 1, "c"))
+        try (DataDirectory held = open(root, 1, "c")) {
+            assertThatThrownBy(() -> open(root, 1, "c"))
                     .isInstanceOf(RefusedException.class)
                     .hasMessageContaining("process " + ProcessHandle.current().pid())
                     .hasMessageContaining(root.toString());
@@ -41,7 +109,7 @@ class DataDirectoryTest {
 
     @Test
     void anotherProcessIsRefusedToo() throws Exception {
-        try (DataDirectory held = DataDirectory.open(root, 1, "c")) {
+        try (DataDirectory held = open(root, 1, "c")) {
             Process other = new ProcessBuilder(
                             Path.of(System.getProperty("java.home"), "bin", "java")
                                     .toString(),
@@ -63,61 +131,53 @@ class DataDirectoryTest {
 
     @Test
     void anotherBrokersDirectoryIsRefused() {
-        DataDirectory.open(root, 1, "c").close();
+        open(root, 1, "c").close();
 
-        assertThatThrownBy(() -> DataDirectory.open(root, 2, "c"))
-                .isInstanceOf(RefusedException.class)
+        assertThatThrownBy(() -> open(root, 2, "c"))
+                .isInstanceOf(InvalidSettingsException.class)
                 .hasMessageContaining("belongs to broker 1")
                 .hasMessageContaining("millrace.broker-id is 2");
     }
 
     @Test
     void anotherClustersDirectoryIsRefused() {
-        DataDirectory.open(root, 1, "blue").close();
-        assertThatThrownBy(() -> DataDirectory.open(root, 1, "green"))
-                .isInstanceOf(RefusedException.class)
+        open(root, 1, "blue").close();
+        assertThatThrownBy(() -> open(root, 1, "green"))
+                .isInstanceOf(InvalidSettingsException.class)
                 .hasMessageContaining("'blue'");
-
-        try (DataDirectory directory = DataDirectory.open(root, 1, "blue")) {
-            directory.register("id-1", 7);
-            assertThatThrownBy(() -> directory.register("id-2", 7))
-                    .isInstanceOf(RefusedException.class)
-                    .hasMessageContaining("id-1")
-                    .hasMessageContaining("id-2");
-        }
     }
 
     @Test
     void aDamagedOrNewerStampIsRefusedAndLeftAsItIs() throws IOException {
-        DataDirectory.open(root, 1, "c").close();
+        open(root, 1, "c").close();
         Path stamp = root.resolve("broker.json");
         String good = Files.readString(stamp);
 
         Files.writeString(stamp, good.substring(0, good.length() / 2));
-        assertThatThrownBy(() -> DataDirectory.open(root, 1, "c"))
+        assertThatThrownBy(() -> open(root, 1, "c"))
                 .isInstanceOf(RefusedException.class)
                 .hasMessageContaining("damaged");
         assertThat(Files.readString(stamp)).hasSize(good.length() / 2);
 
-        Files.writeString(stamp, good.replace("\"formatVersion\" : 1", "\"formatVersion\" : 2"));
-        assertThatThrownBy(() -> DataDirectory.open(root, 1, "c"))
+        Files.writeString(stamp, good.replace("\"formatVersion\" : 2", "\"formatVersion\" : 1"));
+        assertThatThrownBy(() -> open(root, 1, "c"))
                 .isInstanceOf(RefusedException.class)
-                .hasMessageContaining("format version 2");
+                .hasMessageContaining("format version 1");
     }
 
     @Test
     void aRefusedDirectoryIsNotLeftLocked() {
-        DataDirectory.open(root, 1, "c").close();
-        assertThatThrownBy(() -> DataDirectory.open(root, 2, "c")).isInstanceOf(RefusedException.class);
+        open(root, 1, "c").close();
+        assertThatThrownBy(() -> open(root, 2, "c")).isInstanceOf(InvalidSettingsException.class);
 
-        DataDirectory.open(root, 1, "c").close();
+        open(root, 1, "c").close();
     }
 
     @Test
     void aFileInItsPlaceIsSaidPlainly() throws IOException {
         Path file = Files.writeString(root.resolve("file"), "");
 
-        assertThatThrownBy(() -> DataDirectory.open(file, 1, "c"))
+        assertThatThrownBy(() -> open(file, 1, "c"))
                 .isInstanceOf(RefusedException.class)
                 .hasMessageContaining("which is a file");
     }

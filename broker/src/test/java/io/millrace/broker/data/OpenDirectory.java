@@ -7,7 +7,7 @@ final class OpenDirectory {
     private OpenDirectory() {}
 
     public static void main(String[] arguments) {
-        try (DataDirectory directory = DataDirectory.open(Path.of(arguments[0]), 1, "c")) {
+        try (DataDirectory directory = DataDirectoryTest.open(Path.of(arguments[0]), 1, "c")) {
             System.out.println("opened " + directory.path());
         } catch (RefusedException e) {
             System.out.println(e.getMessage());

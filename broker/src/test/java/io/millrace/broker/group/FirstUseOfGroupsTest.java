@@ -18,6 +18,8 @@ import io.millrace.broker.routing.Traffic;
 import io.millrace.controller.ControllerCommand;
 import io.millrace.controller.ControllerReply;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.DynamicSettings;
+import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
 import java.util.List;
@@ -25,8 +27,10 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
@@ -36,7 +40,8 @@ class FirstUseOfGroupsTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
     private static final long TIMEOUT_MILLIS = 60_000;
-    private static final TopicMetadata TOPIC = new TopicMetadata(TopicName.GROUPS, 1, 1, List.of(List.of(1)));
+    private static final TopicMetadata TOPIC =
+            new TopicMetadata(TopicName.GROUPS, 1, new UUID(0, 1), 1, List.of(List.of(1)));
 
     private final TestProbe<ControllerCommand> controller = KIT.createTestProbe();
     private final TestProbe<RequestRouter.Command> router = KIT.createTestProbe();
@@ -45,8 +50,7 @@ class FirstUseOfGroupsTest {
             () -> known,
             new PartitionGateway(List.of(router.ref()), () -> 0, () -> Long.MAX_VALUE, () -> 100, Traffic.NONE),
             new TopicChanges(KIT.system(), controller.ref(), () -> known.appliedIndex()),
-            new GroupMachine.Limits(100, 100, 1_000, 2_000),
-            3);
+            new GroupMachine.Limits(100, 100, 1_000, 2_000));
 
     @AfterAll
     static void shutDown() {
@@ -55,7 +59,16 @@ class FirstUseOfGroupsTest {
 
     private static ClusterMetadata knowing(NavigableMap<String, TopicMetadata> topics) {
         return new ClusterMetadata(
-                Optional.of("cluster"), 1, OptionalInt.of(1), new TreeMap<>(), new TreeSet<>(), topics, 1);
+                Optional.of("cluster"),
+                1,
+                OptionalInt.of(1),
+                new TreeMap<>(),
+                new TreeSet<>(),
+                topics,
+                DynamicSettings.NONE,
+                false,
+                MetadataQuorum.of(Set.of(1, 2, 3)),
+                1);
     }
 
     private CompletableFuture<GroupReply.OffsetsCommitted> commit() {

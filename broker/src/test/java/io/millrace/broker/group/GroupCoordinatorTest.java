@@ -37,6 +37,7 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -75,7 +76,7 @@ class GroupCoordinatorTest {
 
     private static ClusterMetadata metadata() {
         TreeMap<String, TopicMetadata> topics = new TreeMap<>();
-        topics.put("t", new TopicMetadata("t", 7, 1, List.of(List.of(1), List.of(1))));
+        topics.put("t", new TopicMetadata("t", 7, new UUID(0, 1), 1, List.of(List.of(1), List.of(1))));
         return new ClusterMetadata(Optional.of("c"), 1, OptionalInt.of(1), new TreeMap<>(), new TreeSet<>(), topics, 9);
     }
 
@@ -215,7 +216,7 @@ class GroupCoordinatorTest {
         checkpointBytes = 1 << 30;
         int partitions = 1_000;
         TreeMap<String, TopicMetadata> topics = new TreeMap<>();
-        topics.put("t", new TopicMetadata("t", 7, 1, Collections.nCopies(partitions, List.of(1))));
+        topics.put("t", new TopicMetadata("t", 7, new UUID(0, 1), 1, Collections.nCopies(partitions, List.of(1))));
         CaughtUpView.change(
                 view,
                 new ClusterMetadata(

@@ -20,9 +20,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 class MoveConversionsTest {
@@ -82,7 +82,7 @@ class MoveConversionsTest {
 
     @Test
     void aDrainTellsWhatItWaitsFor() {
-        assertThat(MoveConversions.brokers(metadata(2), new LeaderView(), broker -> true, Set.of(1))
+        assertThat(MoveConversions.brokers(metadata(2), new LeaderView(), broker -> true)
                         .getBrokersList())
                 .extracting(BrokerState::getDraining, BrokerState::getWaitsFor)
                 .containsExactly(
@@ -104,7 +104,7 @@ class MoveConversionsTest {
                             broker, "d" + broker, new Endpoint("h", 1), new Endpoint("h", 2), Optional.empty()));
         }
         TreeMap<String, TopicMetadata> topics = new TreeMap<>();
-        topics.put("orders", new TopicMetadata("orders", TOPIC, 2, List.of(List.of(1, 2))));
+        topics.put("orders", new TopicMetadata("orders", TOPIC, new UUID(0, 1), 2, List.of(List.of(1, 2))));
         return new ClusterMetadata(
                 Optional.of("c"), 1, OptionalInt.of(1), brokers, new TreeSet<>(List.of(drained)), topics, 100);
     }

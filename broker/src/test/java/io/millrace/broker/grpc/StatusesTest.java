@@ -76,6 +76,19 @@ class StatusesTest {
                         ErrorReason.REASSIGNMENT_REFUSED,
                         false,
                         "problem"),
+                row(
+                        new Failure.VoterChangeRefused("no"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.VOTER_CHANGE_REFUSED,
+                        false,
+                        "problem"),
+                row(
+                        new Failure.InconsistentClusterId("a", "b"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.INCONSISTENT_CLUSTER_ID,
+                        false,
+                        "expected_cluster_id",
+                        "cluster_id"),
                 row(new Failure.EmptyBatch(), Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, false),
                 row(
                         new Failure.CompressionNotAllowed(Compression.GZIP, CompressionTypes.of("none,lz4")),

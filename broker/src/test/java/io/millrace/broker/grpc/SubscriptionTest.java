@@ -41,6 +41,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicIntegerArray;
@@ -57,6 +58,7 @@ class SubscriptionTest {
     private static final TopicMetadata TOPIC = new TopicMetadata(
             "orders",
             7,
+            new UUID(0, 1),
             1,
             IntStream.range(0, PARTITIONS).mapToObj(p -> List.of(1)).toList());
 

@@ -9,7 +9,9 @@ import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.controller.metadata.Endpoint;
+import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.replica.DiskSpace;
 import io.millrace.partition.replica.PartitionCommand;
@@ -27,6 +29,7 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -106,14 +109,22 @@ class HealthCheckTest {
                             broker, "d" + broker, new Endpoint("h", 1), new Endpoint("h", 2), Optional.empty()));
         }
         TreeMap<String, TopicMetadata> topics = new TreeMap<>();
-        topics.put("orders", new TopicMetadata("orders", TOPIC, 3, replicas));
-        ClusterMetadata metadata =
-                new ClusterMetadata(Optional.of("c"), 1, controller, brokers, new TreeSet<>(), topics, 100);
+        topics.put("orders", new TopicMetadata("orders", TOPIC, new UUID(0, 1), 3, replicas));
+        ClusterMetadata metadata = new ClusterMetadata(
+                Optional.of("c"),
+                1,
+                controller,
+                brokers,
+                new TreeSet<>(),
+                topics,
+                DynamicSettings.NONE,
+                false,
+                MetadataQuorum.of(Set.of(1, 2, 3)),
+                100);
         return HealthCheck.of(new HealthCheck.Seen(
                 1,
                 missing,
                 metadata,
-                Set.of(1, 2, 3),
                 alive::contains,
                 key -> Optional.ofNullable(leaders.get(key)),
                 statuses,
@@ -224,7 +235,7 @@ class HealthCheckTest {
                 .contains(new Finding(
                         Problem.NO_CONTROLLER,
                         "controller",
-                        "of the metadata-voters [1, 2, 3] only [1] can be reached"));
+                        "of the metadata voters [1, 2, 3] only [1] can be reached"));
     }
 
     @Test

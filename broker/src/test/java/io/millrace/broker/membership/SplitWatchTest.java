@@ -1,79 +1,77 @@
 package io.millrace.broker.membership;
 
+import static io.millrace.broker.membership.SampleStatuses.bound;
+import static io.millrace.broker.membership.SampleStatuses.cluster;
+import static io.millrace.broker.membership.SampleStatuses.empty;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
-import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.broker.StartedActor;
-import io.millrace.controller.metadata.BrokerRegistration;
-import io.millrace.controller.metadata.Endpoint;
+import io.millrace.broker.data.ClusterRecord;
 import java.time.Duration;
-import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class SplitWatchTest {
-    private final ActorTestKit kit = ActorTestKit.create(ManualTime.config()
-            .withFallback(ConfigFactory.parseString("akka.actor.provider = local"))
+    private static final ClusterRecord OURS = cluster("ours", 10, Set.of(1, 2, 3), 1, 2, 3);
+
+    private record Probe(int broker, CompletableFuture<Optional<BrokerStatus>> response) {}
+
+    private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.parseString(
+                    "akka.actor.provider = local, akka.actor.testkit.typed.single-expect-default = 60 s")
             .withFallback(ConfigFactory.load()));
-    private final ManualTime time = ManualTime.get(kit.system());
-    private final TestProbe<Integer> asked = kit.createTestProbe();
-    private final TestProbe<String> shutdown = kit.createTestProbe();
-    private volatile Set<Integer> here = Set.of(1, 2, 3);
-    private volatile Map<Integer, Set<Integer>> there = Map.of();
-    private final ActorRef<?> watch = StartedActor.spawn(
-            kit,
-            SplitWatch.create(
-                    () -> here,
-                    () -> List.of(registration(1), registration(2), registration(3)),
-                    this::without,
-                    () -> shutdown.getRef().tell("begin anew")));
-
-    private static BrokerRegistration registration(int id) {
-        return new BrokerRegistration(
-                id, "directory-" + id, new Endpoint("host", 1), new Endpoint("host", 2), Optional.empty());
-    }
-
-    private CompletionStage<Set<Integer>> without(BrokerRegistration broker) {
-        asked.getRef().tell(broker.brokerId());
-        Set<Integer> members = there.get(broker.brokerId());
-        return members == null
-                ? CompletableFuture.failedFuture(new IllegalStateException("does not answer"))
-                : CompletableFuture.completedFuture(members);
-    }
+    private final TestProbe<Probe> probes = kit.createTestProbe();
+    private final TestProbe<String> rejoins = kit.createTestProbe();
 
     @AfterEach
     void stop() {
         kit.shutdownTestKit();
     }
 
+    private ActorRef<?> watch(BrokerStatus self, Set<Integer> connected) {
+        return kit.spawn(SplitWatch.create(
+                () -> self,
+                connected::contains,
+                (broker, http) -> {
+                    Probe probe = new Probe(broker, new CompletableFuture<>());
+                    probes.ref().tell(probe);
+                    return probe.response();
+                },
+                () -> rejoins.ref().tell("rejoin")));
+    }
+
+    private void respond(BrokerStatus status) {
+        Probe probe = probes.receiveMessage();
+        assertThat(probe.broker()).isEqualTo(status.brokerId());
+        probe.response().complete(Optional.of(status));
+    }
+
     @Test
-    void whoMissesSomebodyAsksForTheOtherClusterAndGoesThereIfItIsTheGreater() {
-        time.timePasses(SplitWatch.LOOKS_EVERY);
-        asked.expectNoMessage(Duration.ZERO); // everybody is here
+    void aBrokerRestartsOnlyForALargerSideOfItsOwnCluster() {
+        ActorRef<?> watch = watch(bound(1, OURS, 1, 3), Set.of(3));
 
-        here = Set.of(1);
-        time.timePasses(SplitWatch.LOOKS_EVERY);
-        asked.expectMessage(2);
-        asked.expectMessage(3);
+        respond(empty(2, 1));
+        respond(bound(2, cluster("other", 10, Set.of(2), 2), 2, 4, 5));
+        respond(bound(2, OURS, 2));
+        respond(bound(2, OURS, 1, 2, 3));
+        Probe last = probes.receiveMessage();
+        rejoins.expectNoMessage(Duration.ZERO);
 
-        there = Map.of(2, Set.of()); // in none without this broker
-        time.timePasses(SplitWatch.LOOKS_EVERY);
-        asked.expectMessage(2);
-        asked.expectMessage(3);
+        last.response().complete(Optional.of(bound(2, OURS, 2, 3)));
+        rejoins.expectMessage("rejoin");
+        rejoins.expectTerminated(watch);
+    }
 
-        there = Map.of(2, Set.of(2, 3));
-        time.timePasses(SplitWatch.LOOKS_EVERY);
-        shutdown.expectMessage("begin anew");
-        shutdown.expectTerminated(watch);
+    @Test
+    void aMemberIsProbedAsSoonAsItsConnectionCloses() {
+        watch(bound(1, OURS, 1, 2, 3), Set.of(2));
+
+        assertThat(probes.receiveMessage().broker()).isEqualTo(3);
     }
 
     @Test

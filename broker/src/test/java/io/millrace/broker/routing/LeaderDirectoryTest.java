@@ -30,7 +30,8 @@ class LeaderDirectoryTest {
     private static final PartitionKey PARTITION = new PartitionKey(7, 0);
 
     private final LeaderView view = new LeaderView();
-    private final ActorRef<LeaderDirectory.Command> directory = KIT.spawn(LeaderDirectory.create(SELF, view));
+    private final ActorRef<LeaderDirectory.Command> directory =
+            KIT.spawn(LeaderDirectory.create(SELF, () -> "c", view));
     private final TestProbe<LeaderChanged> changes = KIT.createTestProbe();
     private final ActorRef<PartitionCommand> here =
             KIT.<PartitionCommand>createTestProbe().ref();
@@ -171,7 +172,7 @@ class LeaderDirectoryTest {
         LeaderDirectory.Claim gaveUp = new LeaderDirectory.Claim(7, 1, 3, OTHER, null);
 
         var unused = KIT.serializationTestKit()
-                .verifySerialization(new LeaderDirectory.Claims(1, List.of(leads, gaveUp), peer.ref()), true);
+                .verifySerialization(new LeaderDirectory.Claims("c", 1, List.of(leads, gaveUp), peer.ref()), true);
         var unusedToo = KIT.serializationTestKit().verifySerialization(new LeaderDirectory.Heard(1, peer.ref()), true);
     }
 
@@ -206,10 +207,19 @@ class LeaderDirectoryTest {
 
     @Test
     void whoTellsHearsThatItHasArrived() {
-        directory.tell(
-                new LeaderDirectory.Claims(12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, there)), peer.ref()));
+        directory.tell(new LeaderDirectory.Claims(
+                "c", 12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, there)), peer.ref()));
 
         peer.expectMessage(new LeaderDirectory.Heard(12, directory));
+    }
+
+    @Test
+    void claimsOfAnotherClusterAreDropped() {
+        directory.tell(new LeaderDirectory.Claims(
+                "other", 1, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, there)), peer.ref()));
+        sync();
+
+        assertThat(view.leaderOf(PARTITION)).isEmpty();
     }
 
     private void register(TestProbe<LeaderDirectory.Command> other) {
@@ -226,8 +236,8 @@ class LeaderDirectoryTest {
     }
 
     private void claim(long term, ActorRef<PartitionCommand> ref) {
-        directory.tell(
-                new LeaderDirectory.Claims(1, List.of(new LeaderDirectory.Claim(7, 0, term, OTHER, ref)), peer.ref()));
+        directory.tell(new LeaderDirectory.Claims(
+                "c", 1, List.of(new LeaderDirectory.Claim(7, 0, term, OTHER, ref)), peer.ref()));
     }
 
     private Leader leader() {
@@ -241,7 +251,7 @@ class LeaderDirectoryTest {
         directory.tell(new LeaderDirectory.Subscribe(probe.ref()));
         PartitionKey marker = new PartitionKey(99, 0);
         directory.tell(new LeaderDirectory.Claims(
-                1, List.of(new LeaderDirectory.Claim(99, 0, System.nanoTime(), OTHER, there)), peer.ref()));
+                "c", 1, List.of(new LeaderDirectory.Claim(99, 0, System.nanoTime(), OTHER, there)), peer.ref()));
         probe.expectMessage(new LeaderChanged(marker));
     }
 

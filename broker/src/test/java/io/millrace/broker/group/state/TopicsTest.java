@@ -12,6 +12,7 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 class TopicsTest {
@@ -27,8 +28,9 @@ class TopicsTest {
         brokers.put(2, broker(2, Optional.of("b")));
         brokers.put(3, broker(3, Optional.empty()));
         TreeMap<String, TopicMetadata> topics = new TreeMap<>();
-        topics.put("t", new TopicMetadata("t", 7, 2, List.of(List.of(1, 2), List.of(3, 1), List.of(3))));
-        topics.put("__groups", new TopicMetadata("__groups", 8, 1, List.of(List.of(1))));
+        topics.put(
+                "t", new TopicMetadata("t", 7, new UUID(0, 1), 2, List.of(List.of(1, 2), List.of(3, 1), List.of(3))));
+        topics.put("__groups", new TopicMetadata("__groups", 8, new UUID(0, 1), 1, List.of(List.of(1))));
 
         Topics known = Topics.of(
                 new ClusterMetadata(Optional.of("c"), 1, OptionalInt.of(1), brokers, new TreeSet<>(), topics, 9));

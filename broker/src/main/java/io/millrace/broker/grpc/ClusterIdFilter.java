@@ -1,0 +1,72 @@
+package io.millrace.broker.grpc;
+
+import akka.actor.ClassicActorSystemProvider;
+import akka.grpc.internal.GrpcProtocolNative;
+import akka.grpc.internal.Identity$;
+import akka.grpc.javadsl.GrpcExceptionHandler;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.headers.RawHeader;
+import akka.japi.function.Function;
+import io.millrace.broker.Failure;
+import io.millrace.broker.Readiness;
+import io.millrace.protocol.ClusterIdHeader;
+import io.millrace.protocol.v1.ClusterService;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** The broker's side of {@link ClusterIdHeader}: rejects calls for another cluster and labels every response. */
+final class ClusterIdFilter {
+    private static final String HEALTH_PATH = "/" + ClusterService.name + "/GetHealth";
+
+    /** The client's value is repeated in the error, which must fit into the trailers. */
+    private static final int ID_LENGTH_MAX = 64;
+
+    private final Supplier<Optional<String>> clusterId;
+    private final Faults faults;
+    private final ClassicActorSystemProvider system;
+
+    /** @param clusterId empty until this broker has found its cluster */
+    ClusterIdFilter(Supplier<Optional<String>> clusterId, Faults faults, ClassicActorSystemProvider system) {
+        this.clusterId = clusterId;
+        this.faults = faults;
+        this.system = system;
+    }
+
+    Function<HttpRequest, CompletionStage<HttpResponse>> around(
+            Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
+        return request -> {
+            Optional<Failure> rejection = request.getHeader(ClusterIdHeader.NAME)
+                    .flatMap(expected -> rejection(request, expected.value(), clusterId.get()));
+            return (rejection.isPresent() ? reject(request, rejection.get()) : handler.apply(request))
+                    .thenApply(this::label);
+        };
+    }
+
+    private HttpResponse label(HttpResponse response) {
+        return clusterId
+                .get()
+                .map(id -> response.addHeader(RawHeader.create(ClusterIdHeader.NAME, id)))
+                .orElse(response);
+    }
+
+    /** A broker without a cluster rejects the call too, since a stream would outlive its joining another cluster. */
+    private static Optional<Failure> rejection(HttpRequest request, String expected, Optional<String> own) {
+        if (own.isEmpty()) {
+            return request.getUri().path().equals(HEALTH_PATH)
+                    ? Optional.empty()
+                    : Optional.of(new Failure.BrokerNotReady(List.of(Readiness.Condition.JOINED.missing())));
+        }
+        String shortened = expected.substring(0, Math.min(expected.length(), ID_LENGTH_MAX));
+        return own.filter(id -> !id.equals(expected)).map(id -> new Failure.InconsistentClusterId(shortened, id));
+    }
+
+    private CompletionStage<HttpResponse> reject(HttpRequest request, Failure failure) {
+        request.discardEntityBytes(system);
+        return CompletableFuture.completedFuture(GrpcExceptionHandler.standard(
+                failure.asException(), faults.handler(), GrpcProtocolNative.newWriter(Identity$.MODULE$), system));
+    }
+}

@@ -1,0 +1,151 @@
+package io.millrace.broker.membership;
+
+import akka.actor.Address;
+import akka.actor.setup.Setup;
+import akka.cluster.ClusterEvent.CurrentClusterState;
+import akka.cluster.Member;
+import akka.cluster.MemberStatus;
+import akka.cluster.typed.Cluster;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.HostPort;
+import io.millrace.broker.data.DataDirectory;
+import io.millrace.controller.metadata.Endpoint;
+import io.millrace.partition.replica.BrokerRole;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * The server side of the bootstrap protocol, which brokers speak over HTTP to find each other. Thread-safe.
+ *
+ * <p>It is an actor system {@link Setup} so that {@link BootstrapRoutes}, which Akka Management creates, can find it.
+ */
+public final class BootstrapService extends Setup {
+    /** How long a broker's support for one candidate excludes all others. */
+    static final Duration SUPPORT_DURATION = Duration.ofSeconds(15);
+
+    static final JsonMapper JSON = JsonMapper.builder()
+            .addModule(new Jdk8Module())
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+            .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
+            .build();
+
+    private static final int INVITERS_MAX = 16;
+
+    /**
+     * The request of {@code POST /bootstrap/status}; the response is a {@link BrokerStatus}.
+     *
+     * @param from the sender's HTTP address
+     * @param expectedBrokerId the broker that the sender's cluster has registered at the receiver's address, if any
+     */
+    record StatusRequest(String clusterName, Endpoint from, OptionalInt expectedBrokerId) {}
+
+    /**
+     * The request of {@code POST /bootstrap/support}; the response is a boolean.
+     *
+     * @param candidate the node id of the broker that wants to form the cluster
+     * @param clusterId the cluster to form again; empty to bootstrap a new one
+     */
+    record SupportRequest(String candidate, Optional<String> clusterId) {}
+
+    private final String nodeId = UUID.randomUUID().toString();
+    private final BrokerSettings settings;
+    private final DataDirectory directory;
+    private final Set<Endpoint> inviters = new HashSet<>();
+    private String supported = "";
+    private long supportedAtNanos;
+
+    public BootstrapService(BrokerSettings settings, DataDirectory directory) {
+        this.settings = settings;
+        this.directory = directory;
+    }
+
+    BrokerSettings settings() {
+        return settings;
+    }
+
+    DataDirectory directory() {
+        return directory;
+    }
+
+    BrokerStatus status(Cluster cluster) {
+        List<BrokerStatus.Node> members = new ArrayList<>();
+        CurrentClusterState state = cluster.state();
+        for (Member member : state.getMembers()) {
+            boolean available = member.status().equals(MemberStatus.up())
+                    && !state.getUnreachable().contains(member);
+            BrokerRole.brokerIn(member.getRoles())
+                    .ifPresent(id -> members.add(new BrokerStatus.Node(id, endpoint(member.address()), available)));
+        }
+        return new BrokerStatus(
+                nodeId,
+                settings.brokerId(),
+                directory.directoryId(),
+                settings.cluster().name(),
+                endpoint(settings.http().advertised()),
+                settings.cluster().metadataVoters(),
+                directory.cluster(),
+                members);
+    }
+
+    StatusRequest statusRequest(OptionalInt expectedBrokerId) {
+        return new StatusRequest(
+                settings.cluster().name(), endpoint(settings.http().advertised()), expectedBrokerId);
+    }
+
+    /**
+     * Treats a request from a cluster that is looking for this broker as an invitation. That is how a broker without
+     * seeds finds its cluster after it has lost its data directory.
+     */
+    synchronized void noteRequest(StatusRequest request) {
+        if (directory.cluster().isEmpty()
+                && request.clusterName().equals(settings.cluster().name())
+                && request.expectedBrokerId().equals(OptionalInt.of(settings.brokerId()))
+                && inviters.size() < INVITERS_MAX) {
+            inviters.add(request.from());
+        }
+    }
+
+    synchronized Set<Endpoint> inviters() {
+        return Set.copyOf(inviters);
+    }
+
+    /**
+     * Grants support to one candidate at a time, so that two candidates cannot both have a majority.
+     *
+     * @param joined whether this broker is a member of an Akka cluster
+     */
+    synchronized boolean support(SupportRequest request, boolean joined, long nowNanos) {
+        boolean promisedToOther = !supported.isEmpty()
+                && !supported.equals(request.candidate())
+                && nowNanos - supportedAtNanos < SUPPORT_DURATION.toNanos();
+        if (joined || promisedToOther || !request.clusterId().equals(directory.clusterId())) {
+            return false;
+        }
+        supported = request.candidate();
+        supportedAtNanos = nowNanos;
+        return true;
+    }
+
+    static boolean hasJoined(Cluster cluster) {
+        return !cluster.selfMember().status().equals(MemberStatus.removed());
+    }
+
+    static Endpoint endpoint(HostPort address) {
+        return new Endpoint(address.host(), address.port());
+    }
+
+    /** Akka keeps the brackets of an IPv6 literal in the host. */
+    static Endpoint endpoint(Address address) {
+        String host = address.getHost().orElseThrow().replaceAll("^\\[|]$", "");
+        return new Endpoint(host, address.getPort().orElseThrow());
+    }
+}
