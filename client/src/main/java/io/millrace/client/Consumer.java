@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * next records are fetched, up to a bound for each partition: one that is paused or slow holds up no other, and nothing is dropped.
  *
  * <pre>{@code
- * try (Consumer consumer = client.consumer()) {
+ * try (Consumer consumer = client.newConsumer()) {
  *     consumer.assign(consumer.partitionsOf("orders"));
  *     while (running) {
  *         for (ConsumerRecord record : consumer.poll(Duration.ofSeconds(1))) {

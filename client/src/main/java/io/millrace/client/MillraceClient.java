@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>{@code
  * try (MillraceClient client = MillraceClient.builder().bootstrap("localhost:9092").build();
- *         Producer producer = client.producer()) {
+ *         Producer producer = client.newProducer()) {
  *     producer.send(ProducerRecord.of("orders", Bytes.utf8("o-17"), Bytes.utf8("{…}")))
  *             .thenAccept(position -> log.info("written at {}", position.offset()));
  * }
@@ -65,24 +65,24 @@ public final class MillraceClient implements AutoCloseable {
     }
 
     /** A producer with {@link ProducerSettings#DEFAULT}. */
-    public Producer producer() {
-        return producer(ProducerSettings.DEFAULT);
+    public Producer newProducer() {
+        return newProducer(ProducerSettings.DEFAULT);
     }
 
     /** A producer of its own buffer and counters; it may be closed alone, and is closed with the client. */
-    public Producer producer(ProducerSettings producerSettings) {
+    public Producer newProducer(ProducerSettings producerSettings) {
         Producer producer = new Producer(producerSettings, settings, calls, timers, random, producers::remove);
         producers.add(producer);
         return producer;
     }
 
     /** A consumer with {@link ConsumerSettings#DEFAULT}. */
-    public Consumer consumer() {
-        return consumer(ConsumerSettings.DEFAULT);
+    public Consumer newConsumer() {
+        return newConsumer(ConsumerSettings.DEFAULT);
     }
 
     /** A consumer, which reads nothing until it is told what; it may be closed alone, and is closed with the client. */
-    public Consumer consumer(ConsumerSettings consumerSettings) {
+    public Consumer newConsumer(ConsumerSettings consumerSettings) {
         Consumer consumer = new Consumer(consumerSettings, settings, calls, timers, random, consumers::remove);
         consumers.add(consumer);
         return consumer;

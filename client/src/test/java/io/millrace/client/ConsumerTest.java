@@ -43,7 +43,7 @@ class ConsumerTest {
     }
 
     private Consumer consumer(ConsumerSettings settings, TopicPartition... partitions) {
-        Consumer consumer = fixture.client.consumer(settings);
+        Consumer consumer = fixture.client.newConsumer(settings);
         consumer.assign(List.of(partitions));
         return consumer;
     }
@@ -53,7 +53,7 @@ class ConsumerTest {
     }
 
     private void produce(TopicPartition partition, String... values) {
-        try (Producer producer = fixture.client.producer()) {
+        try (Producer producer = fixture.client.newProducer()) {
             for (String value : values) {
                 producer.sendSync(ProducerRecord.of(partition.topic(), null, Bytes.utf8(value))
                         .toPartition(partition.partition()));
@@ -92,7 +92,7 @@ class ConsumerTest {
     @Test
     void whoNobodyEverAnswersIsToldSo() {
         cluster.close();
-        Consumer consumer = fixture.client.consumer();
+        Consumer consumer = fixture.client.newConsumer();
         consumer.assign(List.of(new TopicPartition("orders", 0)));
         assertThatThrownBy(() -> consumer.poll(Duration.ofMinutes(1)))
                 .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.reason())
@@ -145,7 +145,7 @@ class ConsumerTest {
     @EnumSource(BatchCompression.class)
     void batchesOfEveryCodecAreRead(BatchCompression compression) {
         cluster.createTopic("orders", 1);
-        try (Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withCompression(compression))) {
+        try (Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withCompression(compression))) {
             for (String value : numbered(50)) {
                 var unused =
                         producer.send(ProducerRecord.of("orders", Bytes.utf8("key"), Bytes.utf8(value.repeat(20))));
@@ -188,7 +188,7 @@ class ConsumerTest {
     @Test
     void aConsumerBeginsAtATime() {
         cluster.createTopic("orders", 1);
-        try (Producer producer = fixture.client.producer()) {
+        try (Producer producer = fixture.client.newProducer()) {
             for (long at : List.of(1_000L, 2_000L, 3_000L)) {
                 producer.sendSync(ProducerRecord.of("orders", null, Bytes.utf8("at " + at))
                         .withTimestamp(at));
@@ -407,7 +407,7 @@ class ConsumerTest {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(3));
         try (MillraceClient near = fixture.clientIn("rack-" + broker)) {
-            Consumer consumer = near.consumer(ConsumerSettings.DEFAULT.withAnyReplica(true));
+            Consumer consumer = near.newConsumer(ConsumerSettings.DEFAULT.withAnyReplica(true));
             consumer.assign(List.of(FIRST));
             assertThat(values(consumer, 3)).containsExactly(numbered(3));
         }
@@ -448,7 +448,7 @@ class ConsumerTest {
     @EnumSource(WorkerSettings.Order.class)
     void workersKeepTheOrderThatTheyAreToldAndLoseNothing(WorkerSettings.Order order) {
         cluster.createTopic("orders", 2);
-        try (Producer producer = fixture.client.producer()) {
+        try (Producer producer = fixture.client.newProducer()) {
             for (int i = 0; i < 2_000; i++) {
                 var unused = producer.send(ProducerRecord.of("orders", Bytes.utf8("key" + i % 13), Bytes.utf8("v" + i))
                         .toPartition(i % 2));

@@ -45,7 +45,7 @@ class GroupConsumerTest {
     }
 
     private Consumer consumer(GroupSettings group) {
-        return fixture.client.consumer(ConsumerSettings.DEFAULT.withGroup(group));
+        return fixture.client.newConsumer(ConsumerSettings.DEFAULT.withGroup(group));
     }
 
     private RebalanceListener listener(String name) {
@@ -72,7 +72,7 @@ class GroupConsumerTest {
     }
 
     private void produce(String topic, int partitions, int records) {
-        try (Producer producer = fixture.client.producer()) {
+        try (Producer producer = fixture.client.newProducer()) {
             IntStream.range(0, records).forEach(i -> {
                 var unused = producer.send(
                         ProducerRecord.of(topic, null, Bytes.utf8("v" + i)).toPartition(i % partitions));
@@ -175,7 +175,7 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 6);
         produce("orders", 1, 4);
-        Consumer consumer = fixture.client.consumer(
+        Consumer consumer = fixture.client.newConsumer(
                 ConsumerSettings.DEFAULT.withGroup(MANUAL).withReset(ResetPolicy.LATEST));
         consumer.assign(partitions("orders", 0));
         consumer.seek(new TopicPartition("orders", 0), 0);
@@ -315,7 +315,7 @@ class GroupConsumerTest {
 
     private Polled pollTen(GroupSettings group) {
         cluster.createTopic("orders", 1);
-        try (Producer producer = fixture.client.producer()) {
+        try (Producer producer = fixture.client.newProducer()) {
             producer.sendBatch(Collections.nCopies(10, ProducerRecord.of("orders", null, Bytes.utf8("v"))))
                     .join();
         }
@@ -523,7 +523,7 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 1);
         cluster.groups().setHeartbeatMillis(50);
         try (MillraceClient impatient = fixture.client(Duration.ofMillis(100));
-                Consumer consumer = impatient.consumer(ConsumerSettings.DEFAULT.withGroup(MANUAL))) {
+                Consumer consumer = impatient.newConsumer(ConsumerSettings.DEFAULT.withGroup(MANUAL))) {
             consumer.subscribe(List.of("orders"));
             cluster.groups().swallowOne();
             pollUntil(() -> cluster.groups().waitsMillisFromTheSwallowed().size() > 1, new ArrayList<>(), consumer);
@@ -701,7 +701,7 @@ class GroupConsumerTest {
     void whoHasHadNoAnswerForASessionHandsOutNothingUntilItHasOne() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 2);
-        Consumer consumer = fixture.client.consumer(
+        Consumer consumer = fixture.client.newConsumer(
                 ConsumerSettings.DEFAULT.withGroup(MANUAL).withPollRecordsMax(1));
         consumer.subscribe(List.of("orders"));
         List<ConsumerRecord> records = new ArrayList<>();
@@ -860,7 +860,7 @@ class GroupConsumerTest {
     void whereWorkersBeginIsCommittedAlsoIfNothingComes() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 3);
-        Consumer consumer = fixture.client.consumer(
+        Consumer consumer = fixture.client.newConsumer(
                 ConsumerSettings.DEFAULT.withGroup(MANUAL).withReset(ResetPolicy.LATEST));
         consumer.subscribe(List.of("orders"));
         CompletableFuture<Void> running = CompletableFuture.runAsync(() -> consumer.forEach(record -> {}));
@@ -959,7 +959,7 @@ class GroupConsumerTest {
     @Test
     void whatMakesNoSenseIsRefused() {
         cluster.createTopic("orders", 1);
-        Consumer alone = fixture.client.consumer();
+        Consumer alone = fixture.client.newConsumer();
         assertThatThrownBy(() -> alone.subscribe(List.of("orders"))).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(alone::commitSync).isInstanceOf(IllegalStateException.class);
         Consumer member = consumer(MANUAL);

@@ -40,7 +40,7 @@ class IdempotentProducerTest {
     void aBatchWhoseAnswerIsLostIsWrittenOnce() {
         cluster.createTopic("orders", 1);
         cluster.nextProduce(ANSWER_LOST, ANSWER_LOST);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
 
         assertThat(producer.send(value("once")).join().offset()).isZero();
         assertThat(producer.send(value("then")).join().offset()).isEqualTo(1);
@@ -51,7 +51,7 @@ class IdempotentProducerTest {
     @Test
     void whoSentToAPartitionThatIsGoneLearnsWhichThereAre() {
         cluster.createTopic("orders", 8);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.sendSync(value("before").toPartition(7));
         cluster.deleteTopic("orders");
         cluster.createTopic("orders", 1);
@@ -68,7 +68,7 @@ class IdempotentProducerTest {
     void withoutAnIdRecordsFailWhenTheirTimeIsOver() {
         cluster.createTopic("orders", 1);
         cluster.refuseProducers();
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(1024).withDeliveryTimeout(Duration.ofSeconds(20)));
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
@@ -95,7 +95,7 @@ class IdempotentProducerTest {
                         default -> FakeCluster.Append::run;
                     });
         }
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(1024)
                 .withCompression(BatchCompression.LZ4)
                 .withDeliveryTimeout(Duration.ofHours(1))); // the clock also passes by what other batches wait
@@ -126,7 +126,7 @@ class IdempotentProducerTest {
         cluster.limitRequestsTo(300);
         HeldProduce held = new HeldProduce(); // the others gather meanwhile
         cluster.nextProduce(held, FakeCluster.Append::run, ANSWER_LOST);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
         for (int i = 0; i < 50; i++) {
             sent.add(producer.send(value(Integer.toString(i))));
@@ -151,7 +151,7 @@ class IdempotentProducerTest {
             throw Status.UNAVAILABLE.withDescription("connection reset").asRuntimeException();
         });
         cluster.nextProduce(refusing(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST));
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         MillraceException failure = failureOf(producer.send(value("given up")));
         assertThat(failure.isOutcomeUnknown()).isTrue();
 
@@ -163,7 +163,7 @@ class IdempotentProducerTest {
     @Test
     void aBatchThatWasSurelyNotWrittenLeavesNoGap() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
         cluster.nextProduce(refusing(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH));
         assertThat(failureOf(producer.send(value("bad"))).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
@@ -175,7 +175,7 @@ class IdempotentProducerTest {
     @Test
     void aPartitionThatForgotTheProducerGetsTheBatchUnderANewEpoch() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
         cluster.forgetProducers("orders", 0);
 
@@ -187,7 +187,7 @@ class IdempotentProducerTest {
     @Test
     void aTopicMadeAnewUnderTheSameNameIsWrittenToFromItsBeginning() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("old")).join();
         cluster.deleteTopic("orders");
         cluster.createTopic("orders", 1);
@@ -198,7 +198,7 @@ class IdempotentProducerTest {
     @Test
     void aBatchThatMayHaveBeenWrittenIsNotSentToAPartitionThatForgotTheProducer() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
         cluster.nextProduce(append -> {
             append.run();
@@ -216,7 +216,7 @@ class IdempotentProducerTest {
     @Test
     void aGapFailsTheBatchAndTheNextGoesOn() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
         cluster.nextProduce(refusing(Status.Code.FAILED_PRECONDITION, ErrorReason.OUT_OF_ORDER_SEQUENCE));
         assertThat(failureOf(producer.send(value("2"))).reason()).isEqualTo(FailureReason.OUT_OF_ORDER_SEQUENCE);
@@ -228,7 +228,7 @@ class IdempotentProducerTest {
     @Test
     void aFencedProducerGoesOnUnderAnotherId() {
         cluster.createTopic("orders", 2);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("elsewhere").toPartition(1)).join();
         producer.send(value("1").toPartition(0)).join();
         cluster.nextProduce(refusing(Status.Code.FAILED_PRECONDITION, ErrorReason.PRODUCER_FENCED));
@@ -243,7 +243,7 @@ class IdempotentProducerTest {
     @Test
     void aBatchThatMayHaveBeenWrittenBeforeItWasFencedIsNotSentAgain() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         cluster.nextProduce(ANSWER_LOST, refusing(Status.Code.FAILED_PRECONDITION, ErrorReason.PRODUCER_FENCED));
         MillraceException failure = failureOf(producer.send(value("1")));
 
@@ -256,7 +256,7 @@ class IdempotentProducerTest {
     @Test
     void severalBatchesAreUnderWayAtOnceAndThoseThatComeTooEarlyAreSentAgain() throws InterruptedException {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
         producer.send(value("first")).join();
         CountDownLatch arrived = new CountDownLatch(1);
         CountDownLatch othersArrived = new CountDownLatch(4);
@@ -308,7 +308,7 @@ class IdempotentProducerTest {
             }
         };
         String filling = "x".repeat(600); // one to a batch
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
         CompletableFuture<RecordPosition> bad = producer.send(value("bad"));
         arrived.await();
         cluster.nextProduce(arrives, arrives);

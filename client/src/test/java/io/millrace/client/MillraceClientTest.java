@@ -87,8 +87,8 @@ class MillraceClientTest {
 
     @Test
     void aProducerThatIsClosedIsForgotten() {
-        Producer first = fixture.client.producer();
-        Producer second = fixture.client.producer();
+        Producer first = fixture.client.newProducer();
+        Producer second = fixture.client.newProducer();
         assertThat(fixture.client.openProducers()).isEqualTo(2);
 
         first.close();
@@ -164,7 +164,7 @@ class MillraceClientTest {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
-        var sent = fixture.client.producer().send(ProducerRecord.of("orders", Bytes.utf8("v")));
+        var sent = fixture.client.newProducer().send(ProducerRecord.of("orders", Bytes.utf8("v")));
         held.awaitArrival();
         Thread.currentThread().interrupt();
         assertThatThrownBy(fixture.client::close)
@@ -177,7 +177,7 @@ class MillraceClientTest {
     }
 
     private void write(String topic, int count) {
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(1)));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(1)));
         fixture.timers.hold();
         for (int i = 0; i < count; i++) {
             var unused = producer.send(ProducerRecord.of(topic, Bytes.utf8("v" + i)));

@@ -43,7 +43,7 @@ class ProducerApiTest {
         records.set(7, value("x".repeat(5_000)).toPartition(1));
         records.set(8, value("nowhere").toPartition(9));
         long now = fixture.timers.currentTimeMillis();
-        List<SendResult> results = fixture.client.producer().sendBatch(records).join();
+        List<SendResult> results = fixture.client.newProducer().sendBatch(records).join();
 
         assertThat(results).hasSize(20);
         assertThat(((SendResult.Failed) results.get(7)).failure().reason()).isEqualTo(FailureReason.MESSAGE_TOO_LARGE);
@@ -58,7 +58,7 @@ class ProducerApiTest {
     @Test
     void whatIsSentTogetherTravelsTogether() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.sendSync(value("first"));
         int before = cluster.produceLog().size();
         producer.sendBatch(IntStream.range(0, 100).mapToObj(i -> value("v" + i)).toList())
@@ -69,7 +69,7 @@ class ProducerApiTest {
     @Test
     void whatIsSentTogetherMayBeMoreThanTheBufferHolds() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(10_000).withBufferBytesMax(10_000));
         List<SendResult> results = producer.sendBatch(IntStream.range(0, 20)
                         .mapToObj(i -> value("x".repeat(900)))
@@ -80,7 +80,7 @@ class ProducerApiTest {
 
     @Test
     void anEmptyBatchHasNoResults() {
-        assertThat(fixture.client.producer().sendBatch(List.of()).join()).isEmpty();
+        assertThat(fixture.client.newProducer().sendBatch(List.of()).join()).isEmpty();
     }
 
     @Test
@@ -88,7 +88,7 @@ class ProducerApiTest {
         cluster.createTopic("orders", 1);
         CompletableFuture<RecordPosition> heard = new CompletableFuture<>();
         CompletableFuture<MillraceException> failed = new CompletableFuture<>();
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("1"), (position, failure) -> heard.complete(position));
         assertThat(heard.join().offset()).isZero();
         producer.send(value("2").toPartition(5), (position, failure) -> failed.complete(failure));
@@ -102,7 +102,7 @@ class ProducerApiTest {
         Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
         Thread.setDefaultUncaughtExceptionHandler((thread, thrown) -> reported.complete(thrown));
         try {
-            Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
+            Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
             fixture.timers.hold();
             producer.send(value("1"), (position, failure) -> {
                 throw new IllegalStateException("a fault of the application");
@@ -121,7 +121,7 @@ class ProducerApiTest {
     @Test
     void aCallbackThatWaitsForItsProducerHearsThatItCannot() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         List<Runnable> waits =
                 List.of(producer::flush, producer::close, fixture.client::close, () -> producer.sendSync(value("2")));
         for (Runnable wait : waits) {
@@ -135,7 +135,7 @@ class ProducerApiTest {
     @Test
     void sendSyncReturnsThePositionOrThrows() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
 
         assertThat(producer.sendSync(value("1")).offset()).isZero();
         assertThatThrownBy(() -> producer.sendSync(value("2").toPartition(5)))
@@ -146,7 +146,7 @@ class ProducerApiTest {
     @Test
     void closingInTimeLeavesNothing() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
         fixture.timers.hold();
         CompletableFuture<RecordPosition> sent = producer.send(value("1"));
 
@@ -159,7 +159,7 @@ class ProducerApiTest {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         CompletableFuture<RecordPosition> underWay = producer.send(value("1"));
         held.awaitArrival();
         CompletableFuture<RecordPosition> waiting = producer.send(value("2"));
@@ -179,7 +179,7 @@ class ProducerApiTest {
         cluster.createTopic("orders", 3);
         PartitionChooser last = (record, partitions) -> partitions - 1;
         Producer producer =
-                fixture.client.producer(ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser(last)));
+                fixture.client.newProducer(ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser(last)));
 
         assertThat(producer.sendSync(value("1")).partition()).isEqualTo(2);
         assertThat(producer.sendSync(value("2").toPartition(0)).partition()).isZero();
@@ -188,7 +188,7 @@ class ProducerApiTest {
     @Test
     void aChooserThatChoosesAPartitionThatDoesNotExistIsTold() {
         cluster.createTopic("orders", 3);
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser((record, partitions) -> -1)));
 
         assertThatIllegalStateException()
@@ -199,7 +199,7 @@ class ProducerApiTest {
     @Test
     void aChooserThatFailsForWantOfPartitionsGetsThemOnceTheyAreThere() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser((record, partitions) -> 2)));
         assertThatIllegalStateException().isThrownBy(() -> producer.send(value("1")));
         cluster.deleteTopic("orders");
@@ -240,7 +240,7 @@ class ProducerApiTest {
         cluster.nextProduce(FakeCluster.Append::run, append -> {
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH, null, Map.of());
         });
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withHooks(
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withHooks(
                 ProducerHooks.NONE.withInterceptor(tracing).withInterceptor(second)));
         producer.sendSync(value("1"));
         failureOf(producer.send(value("2")));

@@ -45,7 +45,7 @@ class ProducerTest {
     void aPositionTellsHowDurableItIs() {
         cluster.createTopic("orders", 1);
         cluster.createTopic("logs", 1, Map.of("flush.policy", "os"));
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         assertThat(producer.sendSync(value("orders", "x")).flush()).isEqualTo(FlushPolicy.When.COMMIT);
         assertThat(producer.sendSync(value("logs", "x")).flush()).isEqualTo(FlushPolicy.When.OS);
     }
@@ -53,7 +53,7 @@ class ProducerTest {
     @Test
     void recordsComeBackAsTheyWereSentWithTheirPositions() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         ProducerRecord full = ProducerRecord.of("orders", Bytes.utf8("k"), Bytes.utf8("v"))
                 .withTimestamp(42)
                 .withHeader("a", Bytes.utf8("1"))
@@ -88,7 +88,7 @@ class ProducerTest {
                     },
                     FakeCluster.Append::run);
         }
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
         List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 2_000);
         producer.flush();
 
@@ -105,7 +105,7 @@ class ProducerTest {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 1);
         held.awaitArrival();
         sent.addAll(sendNumbers(producer, "orders", 999));
@@ -124,7 +124,7 @@ class ProducerTest {
         HeldProduce second = new HeldProduce();
         cluster.nextProduce(first);
         cluster.nextProduce(second);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         CompletableFuture<RecordPosition> sent =
                 sendNumbers(producer, "orders", 1).get(0);
         first.awaitArrival();
@@ -143,7 +143,7 @@ class ProducerTest {
     void lingeringRecordsWaitForCompanyUntilTheTimeIsOver() {
         cluster.createTopic("orders", 1);
         fixture.timers.hold();
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(5)));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(5)));
         List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 10);
 
         assertThat(cluster.produceLog()).isEmpty();
@@ -156,7 +156,7 @@ class ProducerTest {
     @Test
     void aRecordDoesNotLingerUntilItsTimeIsOver() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
         assertThat(producer.sendSync(value("orders", "alone")).offset()).isZero();
     }
 
@@ -164,7 +164,7 @@ class ProducerTest {
     void flushDoesNotLinger() {
         cluster.createTopic("orders", 1);
         fixture.timers.hold();
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
         sendNumbers(producer, "orders", 10);
         producer.flush();
 
@@ -178,7 +178,7 @@ class ProducerTest {
             append.run();
             throw Status.UNAVAILABLE.withDescription("connection reset").asRuntimeException();
         });
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withIdempotence(false));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withIdempotence(false));
         producer.send(value("orders", "once")).join();
 
         assertThat(cluster.values("orders", 0)).containsExactly("once", "once");
@@ -196,7 +196,7 @@ class ProducerTest {
                 append -> {
                     throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, null, Map.of());
                 });
-        MillraceException failure = failureOf(fixture.client.producer().send(value("orders", "x")));
+        MillraceException failure = failureOf(fixture.client.newProducer().send(value("orders", "x")));
 
         assertThat(failure.reason()).isEqualTo(FailureReason.INVALID_REQUEST);
         assertThat(failure.isOutcomeUnknown()).isTrue();
@@ -205,7 +205,7 @@ class ProducerTest {
     @Test
     void aKilledLeaderIsReplacedByItsSuccessor() throws InterruptedException {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("orders", "before")).join();
         CountDownLatch arrived = new CountDownLatch(1);
         cluster.nextProduce(append -> {
@@ -228,7 +228,7 @@ class ProducerTest {
     @Test
     void aBrokerThatComesBackIsUsedAgain() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("orders", "1")).join();
         cluster.broker(1).kill();
         cluster.moveLeader("orders", 0, 2);
@@ -246,7 +246,7 @@ class ProducerTest {
     @Test
     void aTopicThatIsWrittenToIsAskedForAgainWhenWhatIsKnownHasGrownOld() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.sendSync(value("orders", "1"));
         producer.sendSync(value("orders", "2"));
         assertThat(cluster.metadataLog()).hasSize(1);
@@ -263,7 +263,7 @@ class ProducerTest {
         cluster.createTopic("orders", 1);
         assertThat(fixture.client.admin().describeCluster().brokers()).hasSize(3);
         IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).kill());
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(FOR_EVER));
         CompletableFuture<RecordPosition> sent =
                 CompletableFuture.supplyAsync(() -> producer.sendSync(value("orders", "x")));
@@ -279,7 +279,7 @@ class ProducerTest {
     @Test
     void wantOfMemoryFailsARecordAndNotThoseAfterIt() {
         cluster.createTopic("orders", 3);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         assertThat(fixture.client.partitions("orders")).isEqualTo(3);
         fixture.wantMemoryOnce(); // of the three leaders, one was asked already
 
@@ -301,7 +301,7 @@ class ProducerTest {
     void aLeaderHintIsFollowedWithoutWaiting() {
         cluster.createTopic("orders", 1);
         cluster.strictLeaders();
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("orders", "1")).join();
         cluster.moveLeader("orders", 0, 3);
         producer.send(value("orders", "2")).join();
@@ -313,7 +313,7 @@ class ProducerTest {
     @Test
     void aBrokerThatPassesRequestsOnIsAskedOnceMoreAtMost() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.send(value("orders", "1")).join();
         cluster.moveLeader("orders", 0, 3);
         producer.send(value("orders", "2")).join();
@@ -330,7 +330,7 @@ class ProducerTest {
                 throw noLeader();
             });
         }
-        fixture.client.producer().send(value("orders", "x")).join();
+        fixture.client.newProducer().send(value("orders", "x")).join();
 
         List<Duration> waits = fixture.timers.waits();
         assertThat(waits).hasSize(8);
@@ -345,7 +345,7 @@ class ProducerTest {
             throw FakeCluster.error(
                     Status.Code.RESOURCE_EXHAUSTED, ErrorReason.OVERLOADED, Duration.ofMillis(1_700), Map.of());
         });
-        fixture.client.producer().send(value("orders", "x")).join();
+        fixture.client.newProducer().send(value("orders", "x")).join();
 
         assertThat(fixture.timers.waits()).containsExactly(Duration.ofMillis(1_700));
     }
@@ -354,7 +354,7 @@ class ProducerTest {
     void aRecordFailsWhenItsTimeIsOver() {
         cluster.createTopic("orders", 1);
         cluster.moveLeader("orders", 0, null);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         MillraceException failure = failureOf(producer.send(value("orders", "x")));
 
         assertThat(failure.reason()).isEqualTo(FailureReason.NO_LEADER);
@@ -372,7 +372,7 @@ class ProducerTest {
         cluster.nextProduce(append -> {
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH, null, Map.of());
         });
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         assertThat(failureOf(producer.send(value("orders", "bad"))).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
         assertThat(producer.send(value("orders", "good")).join().offset()).isZero();
     }
@@ -381,7 +381,7 @@ class ProducerTest {
     @Test
     void nothingLeavesBehindARecordThatFailedIfThatIsTheLast() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(1024)
                 .withMaxInFlight(1)
                 .withStopAtFailure(true));
@@ -409,7 +409,7 @@ class ProducerTest {
         int partitions = 2_000;
         cluster.createTopic("orders", partitions);
         fixture.timers.hold();
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(1024)
                 .withLinger(Duration.ofHours(1))
                 .withStopAtFailure(true));
@@ -432,7 +432,7 @@ class ProducerTest {
     @Test
     void whatIsRefusedAtOnceLetsWhatWasSentBeforeItLeave() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBufferBytesMax(512 * 1024).withStopAtFailure(true));
         List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 10);
         assertThat(failureOf(producer.send(value("orders", "x".repeat(600_000))))
@@ -447,7 +447,7 @@ class ProducerTest {
     @Test
     void aRecordThatCannotBePutIntoABatchFailsAloneAndNobodyWaitsForIt() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         fixture.timers.failOnce();
         assertThat(failureOf(producer.send(value("orders", "bad"))).isOutcomeUnknown())
                 .isFalse();
@@ -460,7 +460,7 @@ class ProducerTest {
     void whatIsTakenWhileTheProducerIsAbandonedDoesNotLeave() {
         cluster.createTopic("orders", 1);
         CompletableFuture<Producer> closing = new CompletableFuture<>();
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withInterceptor(new ProducerInterceptor() {
                     @Override
                     public ProducerRecord beforeSend(ProducerRecord record) {
@@ -481,7 +481,7 @@ class ProducerTest {
     void aBatchTooLargeForTheBrokerIsSplitAndOnlyTheRecordTooLargeFails() {
         cluster.createTopic("orders", 1);
         cluster.limitRequestsTo(300);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
         fixture.timers.hold();
         List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 50);
         CompletableFuture<RecordPosition> large = producer.send(value("orders", "x".repeat(1_000)));
@@ -504,7 +504,7 @@ class ProducerTest {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(1024)
                 .withBufferBytesMax(1024)
                 .withBlockMax(Duration.ZERO));
@@ -527,7 +527,7 @@ class ProducerTest {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(1024).withBufferBytesMax(1024));
         CompletableFuture<RecordPosition> first = producer.send(value("orders", "x".repeat(800)));
         CompletableFuture<Long> second = CompletableFuture.supplyAsync(
@@ -541,7 +541,7 @@ class ProducerTest {
     @Test
     void aKeyDecidesThePartitionAsInKafka() {
         cluster.createTopic("orders", 3);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         for (int i = 0; i < 20; i++) {
             Bytes key = Bytes.utf8("key-" + i);
             RecordPosition position =
@@ -553,7 +553,7 @@ class ProducerTest {
     @Test
     void recordsWithoutKeysFillOnePartitionAfterTheOther() {
         cluster.createTopic("orders", 3);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
         sendNumbers(producer, "orders", 3_000);
         producer.flush();
 
@@ -567,7 +567,7 @@ class ProducerTest {
     void aBatchWithoutKeysLeavesWhenTheNextPartitionHasItsTurn() {
         cluster.createTopic("orders", 3);
         fixture.timers.hold();
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(10_000).withLinger(Duration.ofHours(1)));
         List<CompletableFuture<RecordPosition>> sent = IntStream.range(0, 21)
                 .mapToObj(i -> producer.send(value("orders", "x".repeat(900))))
@@ -585,7 +585,7 @@ class ProducerTest {
     @Test
     void aNamedPartitionIsTaken() {
         cluster.createTopic("orders", 3);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
 
         assertThat(producer.send(value("orders", "x").toPartition(2)).join())
                 .isEqualTo(new RecordPosition("orders", 2, 0, fixture.timers.currentTimeMillis()));
@@ -599,7 +599,7 @@ class ProducerTest {
         cluster.createTopic("orders", 2);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         CompletableFuture<RecordPosition> slow =
                 producer.send(value("orders", "x").toPartition(0));
         // The order of arrival decides who meets the fault.
@@ -620,7 +620,7 @@ class ProducerTest {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aTopicThatIsCreatedLateGetsWhatWasSentBefore(boolean namesPartition) {
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(FOR_EVER));
         CompletableFuture<RecordPosition> last = CompletableFuture.supplyAsync(() -> {
             var unused = producer.send(late("a", namesPartition));
@@ -638,7 +638,7 @@ class ProducerTest {
     @ValueSource(booleans = {false, true})
     void aTopicThatDoesNotComeIsWaitedForOnceAndNotForEachRecord(boolean namesPartition) {
         Duration patience = Duration.ofSeconds(20);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withBlockMax(patience));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(patience));
         for (String value : List.of("a", "b", "c")) {
             MillraceException failure = failureOf(producer.send(late(value, namesPartition)));
             assertThat(failure.reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
@@ -652,7 +652,7 @@ class ProducerTest {
 
     @Test
     void aSendThatWaitsForItsTopicEndsWithTheClient() {
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withBlockMax(FOR_EVER));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(FOR_EVER));
         CompletableFuture<RecordPosition> sent =
                 CompletableFuture.supplyAsync(() -> producer.sendSync(late("a", false)));
         while (fixture.timers.nanoTime() < Duration.ofSeconds(5).toNanos()) {
@@ -665,7 +665,7 @@ class ProducerTest {
 
     @Test
     void aRecordWaitsForItsTopicNoLongerThanForItsDelivery() {
-        Producer producer = fixture.client.producer(
+        Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(Duration.ofSeconds(10)));
         assertThat(failureOf(producer.send(late("a", true))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
     }
@@ -674,7 +674,7 @@ class ProducerTest {
     @ValueSource(booleans = {false, true})
     void aTopicThatWasWrittenToAndIsGoneIsNotWaitedFor(boolean namesPartition) {
         cluster.createTopic("late", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         producer.sendSync(late("a", namesPartition));
         fixture.client.admin().deleteTopic("late");
         assertThat(failureOf(producer.send(late("b", namesPartition))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
@@ -699,7 +699,7 @@ class ProducerTest {
 
     @Test
     void aBadTopicNameIsRefusedWithoutAsking() {
-        assertThat(failureOf(fixture.client.producer().send(value("a/b", "x"))).reason())
+        assertThat(failureOf(fixture.client.newProducer().send(value("a/b", "x"))).reason())
                 .isEqualTo(FailureReason.INVALID_TOPIC_NAME);
         assertThat(cluster.metadataLog()).isEmpty();
     }
@@ -716,7 +716,7 @@ class ProducerTest {
                 .addDuplicates(
                         ProduceResponse.Duplicate.newBuilder().setRecord(3).setOffset(10))
                 .build());
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withMaxInFlight(1));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withMaxInFlight(1));
         CompletableFuture<RecordPosition> first = producer.send(value("orders", "first"));
         held.awaitArrival();
         List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 4);
@@ -732,7 +732,7 @@ class ProducerTest {
     void batchesAreCompressedAsTheirTopicHasIt() {
         cluster.createTopic("orders", 1, Map.of("compression.types", "snappy"));
         cluster.createTopic("plain", 1, Map.of("compression.types", "none"));
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withCompression(BatchCompression.AUTO));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withCompression(BatchCompression.AUTO));
         producer.sendSync(value("orders", "x"));
         producer.sendSync(value("orders", "x".repeat(10_000)));
         producer.sendSync(value("plain", "x".repeat(10_000)));
@@ -746,7 +746,7 @@ class ProducerTest {
     @ValueSource(booleans = {false, true})
     void aFirstBatchThatItsTopicDoesNotTakeIsCompressedOtherwise(boolean idempotent) {
         cluster.createTopic("orders", 1, Map.of("compression.types", "lz4"));
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withIdempotence(idempotent));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withIdempotence(idempotent));
         producer.sendSync(value("orders", "x").toPartition(0));
         producer.sendSync(value("orders", "y").toPartition(0));
         assertThat(cluster.values("orders", 0)).containsExactly("x", "y");
@@ -758,7 +758,7 @@ class ProducerTest {
     void anAddressThatCannotBeOneFailsWhatIsSentThere() {
         try (MillraceClient client =
                 MillraceClient.builder().bootstrap("broker_1:9092").build()) {
-            Producer producer = client.producer(ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofMillis(200)));
+            Producer producer = client.newProducer(ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofMillis(200)));
             CompletableFuture<RecordPosition> sent =
                     producer.send(value("orders", "x").toPartition(0));
             assertThat(failureOf(sent).reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
@@ -772,7 +772,7 @@ class ProducerTest {
         fixture.timers.hold();
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withLinger(Duration.ofHours(1))
                 .withBatchBytesMax(1_100)
                 .withBufferBytesMax(1_100));
@@ -798,7 +798,7 @@ class ProducerTest {
     @Test
     void closingWaitsForWhatWasSentAndRefusesMore() {
         cluster.createTopic("orders", 1);
-        Producer producer = fixture.client.producer();
+        Producer producer = fixture.client.newProducer();
         List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 100);
         producer.close();
 

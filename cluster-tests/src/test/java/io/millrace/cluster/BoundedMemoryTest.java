@@ -32,7 +32,7 @@ class BoundedMemoryTest {
             }
             clients.get(0).admin().createTopic("many", 1, 1);
             List<Producer> producers =
-                    clients.stream().map(MillraceClient::producer).toList();
+                    clients.stream().map(MillraceClient::newProducer).toList();
             sendByEach(producers, 1, Bytes.utf8("connected")).forEach(CompletableFuture::join);
 
             cluster.pause(1); // so that all of it is there at once, however slow the clients are

@@ -79,7 +79,7 @@ class GroupCommandsTest {
 
     private static void write(ProcessCluster cluster) {
         try (MillraceClient client = cluster.client();
-                Producer producer = client.producer()) {
+                Producer producer = client.newProducer()) {
             client.admin().createTopic("work", PARTITIONS, 1);
             for (int i = 0; i < RECORDS; i++) {
                 producer.send(ProducerRecord.of("work", Bytes.utf8("r" + i)).toPartition(i % PARTITIONS))

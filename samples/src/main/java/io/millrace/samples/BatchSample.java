@@ -29,7 +29,7 @@ public final class BatchSample {
             records.add(ProducerRecord.of(TOPIC, Bytes.utf8(i == TOO_LARGE ? "x".repeat(3 << 20) : "value-" + i)));
         }
         int written = 0;
-        try (Producer producer = client.producer()) {
+        try (Producer producer = client.newProducer()) {
             List<SendResult> results = producer.sendBatch(records).join();
             for (int i = 0; i < RECORDS; i++) {
                 SendResult result = results.get(i);

@@ -23,7 +23,7 @@ public final class CallbackSample {
         AtomicInteger written = new AtomicInteger();
         AtomicInteger failed = new AtomicInteger();
         AtomicLong bytes = new AtomicLong();
-        try (Producer producer = client.producer()) {
+        try (Producer producer = client.newProducer()) {
             for (int i = 0; i < RECORDS; i++) {
                 Bytes value = Bytes.utf8("measurement " + i);
                 // On one of the client's threads: count, log, hand over; never wait there.

@@ -23,7 +23,7 @@ public final class ConsumerSample {
 
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 3);
-        try (Consumer consumer = client.consumer()) {
+        try (Consumer consumer = client.newConsumer()) {
             List<TopicPartition> partitions = consumer.partitionsOf(TOPIC);
             consumer.assign(partitions);
             partitions.forEach(p -> consumer.seek(p, Sample.endOffset(client, TOPIC, p.partition())));

@@ -26,7 +26,7 @@ public final class DynamicSubscribeSample {
         String later = "sample-dynamic-later-" + System.currentTimeMillis();
         Sample.createTopic(client, EU, 1);
         Sample.createTopic(client, US, 1);
-        try (Consumer consumer = client.consumer(ConsumerSettings.DEFAULT.withGroup("sample-dynamic"))) {
+        try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("sample-dynamic"))) {
             consumer.subscribe(Set.of(EU));
             awaitRecord(client, consumer, EU);
             consumer.subscribe(Set.of(EU, US)); // no restart, and eu does not pause

@@ -25,9 +25,9 @@ public final class GroupSample {
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 4);
         ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup("sample-group");
-        try (Consumer first = client.consumer(settings)) {
+        try (Consumer first = client.newConsumer(settings)) {
             first.subscribe(Set.of(TOPIC), says("first"));
-            try (Consumer second = client.consumer(settings)) {
+            try (Consumer second = client.newConsumer(settings)) {
                 second.subscribe(Set.of(TOPIC), says("second"));
                 int earlier = 0; // of a run that was interrupted: what is polled is to be handled, always
                 while (first.assignment().size() != 2 || second.assignment().size() != 2) {

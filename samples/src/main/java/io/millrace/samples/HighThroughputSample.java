@@ -29,7 +29,7 @@ public final class HighThroughputSample {
                 .withBufferBytesMax(64 << 20); // a send waits when so much is not acknowledged
         long begun = System.nanoTime();
         ProducerStats stats;
-        try (Producer producer = client.producer(settings)) {
+        try (Producer producer = client.newProducer(settings)) {
             for (int i = 0; i < RECORDS; i++) {
                 String value = "{\"id\":" + i + ",\"state\":\"on its way\",\"lines\":[\"mill\",\"race\",\"wheel\"]}";
                 producer.send(

@@ -36,14 +36,14 @@ public final class ManualCommitSample {
                         .mapToObj(i -> ProducerRecord.of(TOPIC, Bytes.utf8("payment " + i)))
                         .toList());
         long next;
-        try (Consumer consumer = client.consumer(SETTINGS)) {
+        try (Consumer consumer = client.newConsumer(SETTINGS)) {
             List<ConsumerRecord> records = read(consumer, 10);
             for (ConsumerRecord record : records.subList(0, 4)) {
                 consumer.commitSync(record); // this one, and all before it
             }
             next = records.get(4).offset();
         } // as if it had crashed with the fifth in its hands
-        try (Consumer consumer = client.consumer(SETTINGS)) {
+        try (Consumer consumer = client.newConsumer(SETTINGS)) {
             List<ConsumerRecord> records = read(consumer, 6);
             Sample.require(records.get(0).offset() == next, "it goes on with the fifth");
             CompletableFuture<Long> committed = new CompletableFuture<>();

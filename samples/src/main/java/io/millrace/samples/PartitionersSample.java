@@ -22,7 +22,7 @@ public final class PartitionersSample {
 
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, PARTITIONS);
-        try (Producer producer = client.producer()) {
+        try (Producer producer = client.newProducer()) {
             int explicit = producer.sendSync(record("anything").toPartition(3)).partition();
             System.out.println("named by the record: " + explicit);
             Sample.require(explicit == 3, "a record goes where it says");
@@ -47,7 +47,7 @@ public final class PartitionersSample {
             Bytes value = record.value();
             return value == null ? 0 : value.size() % partitions;
         });
-        try (Producer producer = client.producer(ProducerSettings.DEFAULT.withHooks(byLength))) {
+        try (Producer producer = client.newProducer(ProducerSettings.DEFAULT.withHooks(byLength))) {
             int chosen = producer.sendSync(record("12345")).partition();
             System.out.println("by the application: " + chosen);
             Sample.require(chosen == 5 % PARTITIONS, "the application's choice counts");

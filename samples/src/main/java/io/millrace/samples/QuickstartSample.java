@@ -28,7 +28,7 @@ public final class QuickstartSample {
 
         // Sends return at once, and go out in batches; the positions come when the records are safe.
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
-        try (Producer producer = client.producer()) {
+        try (Producer producer = client.newProducer()) {
             for (int i = 0; i < RECORDS; i++) {
                 sent.add(producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("key-" + i), Bytes.utf8("value-" + i))));
             }

@@ -33,7 +33,7 @@ public final class ReplaySample {
         Sample.write(client, history);
         Instant since = now.minus(10, ChronoUnit.MINUTES);
         List<ConsumerRecord> replayed = new ArrayList<>();
-        try (Consumer consumer = client.consumer()) {
+        try (Consumer consumer = client.newConsumer()) {
             consumer.assign(consumer.partitionsOf(TOPIC));
             consumer.seekToTimestamp(since.toEpochMilli());
             while (replayed.size() < 10) {

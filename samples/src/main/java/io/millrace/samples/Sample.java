@@ -61,7 +61,7 @@ final class Sample {
 
     /** Writes these and waits until all are acknowledged. */
     static void write(MillraceClient client, List<ProducerRecord> records) {
-        try (Producer producer = client.producer()) {
+        try (Producer producer = client.newProducer()) {
             producer.sendBatch(records)
                     .join()
                     .forEach(result -> require(result instanceof SendResult.Written, "all are written"));

@@ -32,7 +32,7 @@ public final class SeveralGroupsSample {
                         .mapToObj(i -> ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), book))
                         .toList());
         for (String group : List.of("sample-billing", "sample-shipping")) {
-            try (Consumer consumer = client.consumer(ConsumerSettings.DEFAULT.withGroup(group))) {
+            try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(group))) {
                 consumer.subscribe(Set.of(TOPIC));
                 int read = 0;
                 while (read < RECORDS) {

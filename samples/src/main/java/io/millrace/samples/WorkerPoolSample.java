@@ -44,7 +44,7 @@ public final class WorkerPoolSample {
         Map<Bytes, Integer> lastOrder = new ConcurrentHashMap<>();
         Map<String, Boolean> threads = new ConcurrentHashMap<>();
         AtomicInteger handled = new AtomicInteger();
-        try (Consumer consumer = client.consumer()) {
+        try (Consumer consumer = client.newConsumer()) {
             consumer.assign(List.of(partition));
             consumer.seek(partition, before);
             consumer.forEach(WorkerSettings.DEFAULT.withWorkers(4).withOrder(Order.KEY), record -> {

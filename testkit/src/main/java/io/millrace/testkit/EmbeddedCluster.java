@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  * try (EmbeddedCluster cluster = EmbeddedCluster.start();
  *         MillraceClient client = cluster.client()) {
  *     client.admin().createTopic("orders", 1, Admin.REPLICATION_FACTOR_DEFAULT);
- *     client.producer().send(ProducerRecord.of("orders", null, Bytes.utf8("hello"))).join();
+ *     client.newProducer().send(ProducerRecord.of("orders", null, Bytes.utf8("hello"))).join();
  * }
  * }</pre>
  *

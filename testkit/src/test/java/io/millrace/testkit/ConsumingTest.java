@@ -33,8 +33,8 @@ class ConsumingTest {
     void everyRecordIsReadOnceAndInOrderAlthoughLeadersGoAway(boolean anyReplica) {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer();
-                Consumer consumer = client.consumer(ConsumerSettings.DEFAULT.withAnyReplica(anyReplica))) {
+                Producer producer = client.newProducer();
+                Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withAnyReplica(anyReplica))) {
             client.admin().createTopic("orders", 3, Admin.REPLICATION_FACTOR_DEFAULT);
             consumer.assign(consumer.partitionsOf("orders"));
             List<ConsumerRecord> records = new ArrayList<>();
@@ -88,7 +88,7 @@ class ConsumingTest {
                 .withLinearizable(true);
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer()) {
+                Producer producer = client.newProducer()) {
             client.admin().createTopic("orders", 1, 3);
             for (int written = 1; written <= 20; written++) {
                 producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("x")));
@@ -102,8 +102,8 @@ class ConsumingTest {
     void readingBeginsAtATimeInSegmentsLongClosed() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(1, Map.of("millrace.segment-size", "64 KiB"));
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer();
-                Consumer consumer = client.consumer()) {
+                Producer producer = client.newProducer();
+                Consumer consumer = client.newConsumer()) {
             client.admin().createTopic("orders", 1, Admin.REPLICATION_FACTOR_DEFAULT);
             Bytes value = Bytes.utf8("x".repeat(1_000));
             for (long at = 1; at <= 500; at++) {

@@ -44,7 +44,7 @@ class EmbeddedClusterTest {
     void aTopicThatComparesRecordsByContentHasEachOnceWhoeverLeads() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer()) {
+                Producer producer = client.newProducer()) {
             client.admin()
                     .createTopic(
                             "payments",
@@ -64,7 +64,7 @@ class EmbeddedClusterTest {
                     .orElseThrow();
             cluster.stopBroker(leader);
 
-            try (Producer another = client.producer()) {
+            try (Producer another = client.newProducer()) {
                 List<RecordPosition> again = written(another.sendBatch(records));
                 assertThat(again).allMatch(RecordPosition::duplicate);
                 assertThat(again).extracting(RecordPosition::offset).isEqualTo(offsets(first));
@@ -77,7 +77,7 @@ class EmbeddedClusterTest {
     void aRecordFromTheFutureFailsAndTakesNoOtherAlong() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer()) {
+                Producer producer = client.newProducer()) {
             client.admin().createTopic("orders", 1, 1);
             ProducerRecord now = ProducerRecord.of("orders", Bytes.utf8("x"));
             ProducerRecord inMicros = now.withTimestamp(System.currentTimeMillis() * 1_000);
@@ -123,7 +123,7 @@ class EmbeddedClusterTest {
     }
 
     private static void write(MillraceClient client, String value) {
-        client.producer()
+        client.newProducer()
                 .send(ProducerRecord.of("orders", null, Bytes.utf8(value)))
                 .join();
     }

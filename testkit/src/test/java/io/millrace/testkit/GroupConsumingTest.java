@@ -58,7 +58,7 @@ class GroupConsumingTest {
     }
 
     private Member join(MillraceClient client) {
-        Consumer consumer = client.consumer(
+        Consumer consumer = client.newConsumer(
                 ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("workers").withAutoCommit(Duration.ofMillis(100))));
         consumer.subscribe(List.of(TOPIC));
         return new Member(
@@ -92,7 +92,7 @@ class GroupConsumingTest {
     void membersThatComeAndGoHandleEachRecordOnceAndInOrder() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer()) {
+                Producer producer = client.newProducer()) {
             client.admin().createTopic(TOPIC, PARTITIONS, Admin.REPLICATION_FACTOR_DEFAULT);
             List<Member> members = new ArrayList<>();
             int written = 0;
@@ -119,7 +119,7 @@ class GroupConsumingTest {
     void everyRecordIsHandledAlthoughBrokersGoAway() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer()) {
+                Producer producer = client.newProducer()) {
             client.admin().createTopic(TOPIC, PARTITIONS, Admin.REPLICATION_FACTOR_DEFAULT);
             List<Member> members = new ArrayList<>(List.of(join(client), join(client)));
             int written = 0;
@@ -135,7 +135,7 @@ class GroupConsumingTest {
             members.forEach(Member::leave);
             int each = written / PARTITIONS;
             handled.values().forEach(offsets -> assertThat(offsets).contains(0L, each - 1L));
-            try (Consumer look = client.consumer(ConsumerSettings.DEFAULT.withGroup("workers"))) {
+            try (Consumer look = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("workers"))) {
                 assertThat(look.committed(look.partitionsOf(TOPIC)).values())
                         .hasSize(PARTITIONS)
                         .containsOnly((long) each);

@@ -44,7 +44,7 @@ class GroupOfConsumersTest {
 
         @Override
         public void run() {
-            try (Consumer consumer = client.consumer(ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("readers")))) {
+            try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("readers")))) {
                 consumer.subscribe(List.of(TOPIC));
                 while (!stopped) {
                     for (ConsumerRecord record : consumer.poll(Duration.ofMillis(100))) {
@@ -111,7 +111,7 @@ class GroupOfConsumersTest {
     }
 
     private static int produce(MillraceClient client, int count) {
-        try (Producer producer = client.producer()) {
+        try (Producer producer = client.newProducer()) {
             for (int i = 0; i < count; i++) {
                 var unused = producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("k" + i), Bytes.utf8("v" + i)));
             }

@@ -117,7 +117,7 @@ class LeaderBalanceTest {
 
     private static void aTopicMayAskForMoreReplicasInSyncAtAnyTime(MillraceClient client) {
         ProducerSettings impatient = ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofSeconds(1));
-        try (Producer producer = client.producer(impatient)) {
+        try (Producer producer = client.newProducer(impatient)) {
             Supplier<String> sent = () -> producer.send(
                             ProducerRecord.of(TOPIC, Bytes.utf8("x")).toPartition(0))
                     .handle((position, thrown) -> thrown instanceof MillraceException failure
@@ -189,7 +189,7 @@ class LeaderBalanceTest {
     /** As slowly as they may go, the replicas need seconds. */
     private static void whoIsDrainedHandsOverBeforeItsReplicasLeave(MillraceClient client) {
         client.admin().alterBrokerConfig(OptionalInt.empty(), Map.of("move-throttle", "1 MiB"), List.of());
-        try (Producer producer = client.producer()) {
+        try (Producer producer = client.newProducer()) {
             for (int i = 0; i < 24_000; i++) {
                 ProducerRecord record = ProducerRecord.of("narrow", Bytes.wrap(new byte[1_000]));
                 CompletableFuture<RecordPosition> unused = producer.send(record.toPartition(i % 6));

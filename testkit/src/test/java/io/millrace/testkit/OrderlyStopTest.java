@@ -26,7 +26,7 @@ class OrderlyStopTest {
             client.admin().createTopic(TOPIC, PARTITIONS, 3);
             AtomicBoolean stopping = new AtomicBoolean();
             CompletableFuture<List<RecordPosition>> written =
-                    CompletableFuture.supplyAsync(() -> write(client.producer(), stopping));
+                    CompletableFuture.supplyAsync(() -> write(client.newProducer(), stopping));
 
             cluster.stopBroker(STOPPED);
             assertThat(client.admin().describeTopic(TOPIC).partitions())

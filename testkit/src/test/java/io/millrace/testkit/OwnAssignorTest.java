@@ -61,7 +61,7 @@ public class OwnAssignorTest {
     }
 
     private static Consumer memberIn(String rack, MillraceClient client) {
-        Consumer consumer = client.consumer(ConsumerSettings.DEFAULT.withGroup(
+        Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(
                 GroupSettings.of("readers").withAssignor("first-rack").withRack(rack)));
         consumer.subscribe(List.of("orders"));
         return consumer;

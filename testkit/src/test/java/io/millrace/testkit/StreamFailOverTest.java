@@ -86,8 +86,8 @@ class StreamFailOverTest {
     void aStreamGoesOnWithAnotherLeaderAndIsTakenUpAtAnotherBroker() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3, Map.of("millrace.leader-balance.enabled", "off"));
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer();
-                Consumer consumer = client.consumer()) {
+                Producer producer = client.newProducer();
+                Consumer consumer = client.newConsumer()) {
             client.admin().createTopic(TOPIC, 1, 3);
             consumer.assign(consumer.partitionsOf(TOPIC));
             List<ConsumerRecord> consumed = new ArrayList<>();

@@ -41,7 +41,7 @@ final class MillraceLoad implements LoadClient {
 
     @Override
     public Sender sender(String topic, int partitions, List<byte[]> values, boolean linger) {
-        Producer producer = client.producer(ProducerSettings.DEFAULT
+        Producer producer = client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(BATCH_BYTES_MAX)
                 .withMaxInFlight(Idempotence.REMEMBERED_BATCHES)
                 .withBufferBytesMax(BUFFER_BYTES)
@@ -71,7 +71,7 @@ final class MillraceLoad implements LoadClient {
 
     @Override
     public Receiver receive(String topic, int partitions, IntConsumer handler) {
-        Consumer consumer = client.consumer(ConsumerSettings.DEFAULT.withPollRecordsMax(POLL_RECORDS_MAX));
+        Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withPollRecordsMax(POLL_RECORDS_MAX));
         consumer.assign(consumer.partitionsOf(topic));
         return new Polling(consumer, wait -> consumer.poll(wait)
                 .forEach(record ->
@@ -80,7 +80,7 @@ final class MillraceLoad implements LoadClient {
 
     @Override
     public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
-        Consumer consumer = client.consumer(
+        Consumer consumer = client.newConsumer(
                 ConsumerSettings.DEFAULT.withPollRecordsMax(POLL_RECORDS_MAX).withGroup(group));
         consumer.subscribe(List.of(topic));
         return new Polling(consumer, wait -> consumer.poll(wait)

@@ -63,7 +63,7 @@ public final class ReadersMain implements Callable<Integer> {
     private void readAll() {
         try (MillraceClient client =
                         MillraceClient.builder().bootstrap(bootstrap).build();
-                Consumer consumer = client.consumer(ConsumerSettings.DEFAULT.withAnyReplica(anyReplica))) {
+                Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withAnyReplica(anyReplica))) {
             consumer.assign(consumer.partitionsOf(topic));
             long read = 0;
             while (read < records) {

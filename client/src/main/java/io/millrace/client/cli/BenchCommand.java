@@ -116,7 +116,7 @@ final class BenchCommand implements Callable<Integer> {
             }
         }
         try (MillraceClient client = connection.client(console);
-                Producer producer = client.producer(settings)) {
+                Producer producer = client.newProducer(settings)) {
             client.partitions(topic.name()); // an unknown topic fails here, with one clear error
             Load.Result result = new Load(rate, warmUp, duration).run(target(producer));
             report(result);

@@ -41,7 +41,7 @@ final class GroupPrinter {
         ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup(
                 GroupSettings.of(group).withAutoCommit(Duration.ZERO).withMaxPollInterval(Duration.ofMinutes(30)));
         CountDownLatch left = new CountDownLatch(1);
-        Consumer consumer = client.consumer(settings);
+        Consumer consumer = client.newConsumer(settings);
         AtInterrupt.run(() -> leave(consumer, left), () -> {
             try {
                 printAll(consumer);

@@ -118,7 +118,7 @@ final class ProduceCommand implements Callable<Integer> {
         shownNanos = startedNanos;
         try (MillraceClient client = connection.client(console);
                 InputStream in = open();
-                Producer producer = client.producer(compression
+                Producer producer = client.newProducer(compression
                         .in(ProducerSettings.DEFAULT)
                         .withStopAtFailure(true)
                         .withDeliveryTimeout(connection.timeout())

@@ -32,7 +32,7 @@ final class ReadBench {
     }
 
     void run(MillraceClient client) {
-        try (Consumer consumer = client.consumer(settings)) {
+        try (Consumer consumer = client.newConsumer(settings)) {
             List<TopicPartition> partitions = consumer.partitionsOf(topic);
             Map<TopicPartition, Long> ends = new HashMap<>();
             for (TopicPartition partition : partitions) {

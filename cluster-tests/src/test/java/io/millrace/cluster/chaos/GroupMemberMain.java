@@ -58,7 +58,7 @@ final class GroupMemberMain {
         ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
         try (MillraceClient client =
                 MillraceClient.builder().bootstrap(bootstrap).build()) {
-            Consumer consumer = client.consumer(settings);
+            Consumer consumer = client.newConsumer(settings);
             Thread main = Thread.currentThread();
             Runtime.getRuntime().addShutdownHook(new Thread(() -> {
                 consumer.wakeup();

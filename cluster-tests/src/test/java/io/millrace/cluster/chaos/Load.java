@@ -61,7 +61,7 @@ final class Load implements AutoCloseable {
         Sent values = sent.get(partition);
         Gaps times = gaps.get(partition);
         times.begin(System.nanoTime());
-        try (Producer producer = client.producer()) {
+        try (Producer producer = client.newProducer()) {
             long due = System.nanoTime();
             while (!stopping) {
                 LockSupport.parkNanos(due - System.nanoTime());

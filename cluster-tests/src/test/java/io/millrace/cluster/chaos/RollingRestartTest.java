@@ -81,7 +81,7 @@ class RollingRestartTest {
     /** As the only member of a group: each partition from its beginning, one record after the other, and none again. */
     private static void handle(MillraceClient client, AtomicBoolean reading, Map<TopicPartition, Long> handled) {
         try (Consumer consumer =
-                client.consumer(ConsumerSettings.DEFAULT.withGroup("readers").withReset(ResetPolicy.EARLIEST))) {
+                client.newConsumer(ConsumerSettings.DEFAULT.withGroup("readers").withReset(ResetPolicy.EARLIEST))) {
             consumer.subscribe(List.of(Load.topic()));
             while (reading.get()) {
                 for (ConsumerRecord record : consumer.poll(Duration.ofMillis(100))) {

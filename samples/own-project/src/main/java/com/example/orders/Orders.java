@@ -16,6 +16,6 @@ final class Orders {
 
     /** @return complete when the order is on disk at a majority of the replicas */
     CompletableFuture<RecordPosition> publish(String customer, String order) {
-        return client.producer().send(ProducerRecord.of("orders", Bytes.utf8(customer), Bytes.utf8(order)));
+        return client.newProducer().send(ProducerRecord.of("orders", Bytes.utf8(customer), Bytes.utf8(order)));
     }
 }
