@@ -733,11 +733,11 @@ public final class Consumer implements AutoCloseable {
         reading.lock();
         try {
             leave();
+        } finally { // the rebalance listener may throw
             synchronized (this) {
                 Set.copyOf(feeds.keySet()).forEach(this::remove);
             }
             whenClosed.accept(this);
-        } finally {
             reading.unlock();
         }
     }

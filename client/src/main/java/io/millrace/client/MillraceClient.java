@@ -64,24 +64,30 @@ public final class MillraceClient implements AutoCloseable {
         return new Builder();
     }
 
-    /** A producer with {@link ProducerSettings#DEFAULT}. */
+    /** Creates a producer with {@link ProducerSettings#DEFAULT}; see {@link #newProducer(ProducerSettings)}. */
     public Producer newProducer() {
         return newProducer(ProducerSettings.DEFAULT);
     }
 
-    /** A producer of its own buffer and counters; it may be closed alone, and is closed with the client. */
+    /**
+     * Creates a producer with its own buffer, producer id and counters. Create one and share it between threads: record
+     * order is guaranteed only within one producer. The client holds the producer until one of the two is closed.
+     */
     public Producer newProducer(ProducerSettings producerSettings) {
         Producer producer = new Producer(producerSettings, settings, calls, timers, random, producers::remove);
         producers.add(producer);
         return producer;
     }
 
-    /** A consumer with {@link ConsumerSettings#DEFAULT}. */
+    /** Creates a consumer with {@link ConsumerSettings#DEFAULT}; see {@link #newConsumer(ConsumerSettings)}. */
     public Consumer newConsumer() {
         return newConsumer(ConsumerSettings.DEFAULT);
     }
 
-    /** A consumer, which reads nothing until it is told what; it may be closed alone, and is closed with the client. */
+    /**
+     * Creates a consumer, which reads nothing until it subscribes or is assigned partitions. The client holds the
+     * consumer until one of the two is closed.
+     */
     public Consumer newConsumer(ConsumerSettings consumerSettings) {
         Consumer consumer = new Consumer(consumerSettings, settings, calls, timers, random, consumers::remove);
         consumers.add(consumer);
@@ -91,6 +97,11 @@ public final class MillraceClient implements AutoCloseable {
     /** How many of its producers are not closed. */
     int openProducers() {
         return producers.size();
+    }
+
+    /** The number of consumers that are not closed. */
+    int openConsumers() {
+        return consumers.size();
     }
 
     /**

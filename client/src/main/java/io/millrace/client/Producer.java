@@ -238,8 +238,8 @@ public final class Producer implements AutoCloseable {
     public void close() {
         checkMayWait();
         closed = true;
-        flush();
-        whenClosed.accept(this);
+        // Also releases the producer if this thread is interrupted before the last record completes.
+        Futures.await(flushed().thenRun(() -> whenClosed.accept(this)));
     }
 
     /**

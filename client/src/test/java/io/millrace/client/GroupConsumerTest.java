@@ -267,6 +267,7 @@ class GroupConsumerTest {
         pollUntil(() -> !consumer.assignment().isEmpty(), new ArrayList<>(), consumer);
         assertThatThrownBy(consumer::close).hasMessage("of the application");
         assertThat(cluster.groups().members()).isZero();
+        assertThat(fixture.client.openConsumers()).isZero();
     }
 
     @Test

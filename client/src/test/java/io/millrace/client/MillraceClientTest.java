@@ -99,6 +99,37 @@ class MillraceClientTest {
     }
 
     @Test
+    @Timeout(60)
+    void aProducerIsReleasedAfterAnInterruptedClose() throws InterruptedException {
+        cluster.createTopic("orders", 1);
+        HeldProduce held = new HeldProduce();
+        cluster.nextProduce(held);
+        Producer producer = fixture.client.newProducer();
+        var sent = producer.send(ProducerRecord.of("orders", Bytes.utf8("v")));
+        held.awaitArrival();
+
+        Thread.currentThread().interrupt();
+        assertThatThrownBy(producer::close).isInstanceOf(MillraceException.class);
+        assertThat(Thread.interrupted()).isTrue();
+        assertThat(fixture.client.openProducers()).as("a record is in flight").isEqualTo(1);
+
+        held.release();
+        sent.join();
+        while (fixture.client.openProducers() > 0) { // the release follows the record's callback
+            assertThat(Thread.interrupted()).as("timed out").isFalse();
+            Thread.onSpinWait();
+        }
+    }
+
+    @Test
+    void aClosedConsumerIsReleased() {
+        Consumer consumer = fixture.client.newConsumer();
+        assertThat(fixture.client.openConsumers()).isEqualTo(1);
+        consumer.close();
+        assertThat(fixture.client.openConsumers()).isZero();
+    }
+
+    @Test
     void aClusterThatHasAnsweredIsWaitedFor() {
         fixture.client.admin().describeCluster();
         cluster.close();

@@ -39,9 +39,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>{@code
  * try (EmbeddedCluster cluster = EmbeddedCluster.start();
- *         MillraceClient client = cluster.client()) {
+ *         MillraceClient client = cluster.client();
+ *         Producer producer = client.newProducer()) {
  *     client.admin().createTopic("orders", 1, Admin.REPLICATION_FACTOR_DEFAULT);
- *     client.newProducer().send(ProducerRecord.of("orders", null, Bytes.utf8("hello"))).join();
+ *     producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("hello")));
  * }
  * }</pre>
  *

@@ -123,8 +123,8 @@ class EmbeddedClusterTest {
     }
 
     private static void write(MillraceClient client, String value) {
-        client.newProducer()
-                .send(ProducerRecord.of("orders", null, Bytes.utf8(value)))
-                .join();
+        try (Producer producer = client.newProducer()) {
+            producer.sendSync(ProducerRecord.of("orders", Bytes.utf8(value)));
+        }
     }
 }

@@ -1,21 +1,33 @@
 package com.example.orders;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.client.Producer;
 import io.millrace.client.ProducerRecord;
 import io.millrace.client.RecordPosition;
 import io.millrace.protocol.Bytes;
 import java.util.concurrent.CompletableFuture;
 
-/** Tells whoever listens of each order. Orders of one customer stay in order, since the customer is the key. */
-final class Orders {
-    private final MillraceClient client;
+/**
+ * A publisher of orders. The orders of one customer stay in order, because the customer is the record key and all
+ * records go through one producer. Thread-safe: create one for the application and close it at shutdown.
+ */
+final class Orders implements AutoCloseable {
+    static final String TOPIC = "orders";
+
+    private final Producer producer;
 
     Orders(MillraceClient client) {
-        this.client = client;
+        this.producer = client.newProducer();
     }
 
-    /** @return complete when the order is on disk at a majority of the replicas */
+    /** Returns a future that completes when the order is on disk on a majority of the replicas. */
     CompletableFuture<RecordPosition> publish(String customer, String order) {
-        return client.newProducer().send(ProducerRecord.of("orders", Bytes.utf8(customer), Bytes.utf8(order)));
+        return producer.send(ProducerRecord.of(TOPIC, Bytes.utf8(customer), Bytes.utf8(order)));
+    }
+
+    /** Waits until every published order is acknowledged or has failed. */
+    @Override
+    public void close() {
+        producer.close();
     }
 }
