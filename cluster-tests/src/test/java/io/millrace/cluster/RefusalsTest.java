@@ -97,7 +97,7 @@ class RefusalsTest {
                   broker-id = -1
                   clinet { port = 9 }
                   segment-size = many
-                  deduplication = on
+                  deduplication = sometimes
                 }
                 """);
         Ended refused = startExpectingTheEnd("wrong", config, List.of("-Dmillrace.http.port=99999"));

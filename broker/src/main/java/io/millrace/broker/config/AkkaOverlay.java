@@ -67,6 +67,7 @@ final class AkkaOverlay {
                 s.raft(),
                 s.partition(),
                 s.retention(),
+                s.topicDefaults(),
                 s.cleanupInterval(),
                 s.groupOffsetsRetention(),
                 s.leaders(),

@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import io.millrace.broker.disk.DiskReserve;
 import io.millrace.controller.ControllerSettings;
 import io.millrace.controller.balance.BalancerSettings;
+import io.millrace.controller.metadata.TopicDefaults;
 import io.millrace.partition.log.CacheSpace;
 import io.millrace.partition.log.LogSettings;
 import io.millrace.partition.log.Retention;
@@ -27,6 +28,7 @@ import java.util.Set;
  * @param scrubRest before each round
  * @param cache of recent entries
  * @param retention of topics that have none of their own
+ * @param topicDefaults copied into the settings of topics that are created through this broker
  * @param groupOffsetsRetention for which groups without members are remembered
  * @param cleanupInterval from one application of retention to the next
  * @param leaders how they are spread over the brokers
@@ -56,6 +58,7 @@ public record BrokerSettings(
         RaftSettings raft,
         PartitionSettings partition,
         Retention retention,
+        TopicDefaults topicDefaults,
         Duration cleanupInterval,
         Duration groupOffsetsRetention,
         Leaders leaders,

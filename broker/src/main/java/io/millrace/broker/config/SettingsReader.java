@@ -6,12 +6,17 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.disk.DiskReserve;
 import io.millrace.controller.ControllerSettings;
 import io.millrace.controller.balance.BalancerSettings;
+import io.millrace.controller.metadata.TopicDefaults;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.metadata.TopicSettings.PlainRecordCompression;
 import io.millrace.partition.log.CacheSpace;
 import io.millrace.partition.log.LogSettings;
 import io.millrace.partition.log.Retention;
 import io.millrace.partition.raft.RaftSettings;
 import io.millrace.partition.raft.Sparing;
 import io.millrace.partition.replica.PartitionSettings;
+import io.millrace.protocol.record.Compression;
+import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -43,18 +48,13 @@ final class SettingsReader {
     /** Then a broker counts as not reporting: some are late. */
     private static final int REPORTS_MISSED_MAX = 4;
 
-    private static final List<String> RESERVED =
-            List.of("flush-interval", "compression.type", "compression.threshold", "deduplication");
-
     private final Config all;
     private final Config config;
-    private final Config defaults;
     private final List<String> problems;
 
     private SettingsReader(Config all, List<String> problems) {
         this.all = all;
         this.config = all.getConfig("millrace");
-        this.defaults = ConfigFactory.defaultReference().getConfig("millrace");
         this.problems = problems;
     }
 
@@ -68,7 +68,6 @@ final class SettingsReader {
     }
 
     private BrokerSettings read() {
-        RESERVED.forEach(this::checkReserved);
         int problemsBefore = problems.size();
         int brokerId = intBetween("broker-id", 0, BROKER_ID_MAX);
         boolean knowsItself = problems.size() == problemsBefore;
@@ -122,6 +121,7 @@ final class SettingsReader {
                                         "retention-time", Duration.ofMillis(1), RETENTION_MAX)
                                 .toMillis()),
                         limited("max-storage-size", () -> bytesBetween("max-storage-size", 1, 1L << 53))),
+                topicDefaults(),
                 durationBetween("cleanup-interval", Duration.ofSeconds(1), Duration.ofDays(1)),
                 durationBetween("groups.offsets-retention", Duration.ofMinutes(1), Duration.ofDays(3650)),
                 leaders(),
@@ -367,18 +367,17 @@ final class SettingsReader {
         return string(key).equals("unlimited") ? Retention.UNLIMITED : limit.getAsLong();
     }
 
-    private void checkReserved(String key) {
-        String value = config.getValue(key).unwrapped().toString();
-        String only = defaults.getValue(key).unwrapped().toString();
-        // HOCON reads off, false and no as the same; text from -D and the environment stays text.
-        if (!normalized(value).equals(normalized(only))) {
-            problem(key, "is reserved for a feature that is not built yet; the only value today is " + only);
-        }
-    }
-
-    private static String normalized(String value) {
-        String text = value.strip().toLowerCase(java.util.Locale.ROOT);
-        return Set.of("off", "no").contains(text) ? "false" : text.replace(" ", "");
+    private TopicDefaults topicDefaults() {
+        Duration flushInterval =
+                durationBetween("flush-interval", Duration.ZERO, Duration.ofMillis(TopicSettings.FLUSH_INTERVAL_MAX));
+        String name = string("compression.type");
+        Optional<Compression> type = CompressionTypes.named(name);
+        check(type.isPresent(), "compression.type", "is '" + name + "', but must be one of " + CompressionTypes.ANY);
+        int threshold = (int) bytesBetween("compression.threshold", 0, PlainRecordCompression.THRESHOLD_BYTES_MAX);
+        return new TopicDefaults(
+                flushInterval.toMillis(),
+                new PlainRecordCompression(type.orElse(Compression.NONE), threshold),
+                flag("deduplication"));
     }
 
     private void checkPortsDiffer(HostPort cluster, HostPort client, HostPort http) {

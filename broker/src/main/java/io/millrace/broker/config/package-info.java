@@ -12,8 +12,7 @@
  *
  * <p>{@code LiveSettings} lays over that what is changed while brokers run, and reads it again in the same way.
  *
- * <p>Nothing is accepted and ignored: a key that {@code reference.conf} does not have is a mistake, and so is a reserved
- * setting (one whose feature is not built yet) with another value than its default.
+ * <p>Nothing is accepted and ignored: a key that {@code reference.conf} does not have is a mistake.
  */
 @NullMarked
 package io.millrace.broker.config;

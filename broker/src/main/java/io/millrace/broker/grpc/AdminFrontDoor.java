@@ -117,7 +117,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
                                 request.getPartitions(),
                                 request.getReplicationFactor(),
                                 assignment(request.getAssignmentList()),
-                                request.getSettingsMap(),
+                                settings.get().topicDefaults().applyTo(request.getSettingsMap()),
                                 timeout))
                 .thenApply(topic ->
                         CreateTopicResponse.newBuilder().setTopic(topic).build());

@@ -12,7 +12,6 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Partitioner;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.protobuf.ByteStrings;
-import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
@@ -139,7 +138,8 @@ final class ProduceIntake {
                             .asException();
                 }
                 // Here, since what leads partitions should not have to look into records.
-                hashes = ContentHashes.of(batches, decompressedBytesMax);
+                // max-decompressed-size does not limit a batch that this broker has compressed itself.
+                hashes = ContentHashes.of(batches, Math.max(decompressedBytesMax, requestBytesMax));
             }
             produce = new Request.Produce(batches, messages.recordCount(), hashes);
         }
@@ -173,7 +173,7 @@ final class ProduceIntake {
                 request,
                 messages,
                 builder.sizeInBytes(),
-                () -> builder.build(Compression.NONE, settings.compression()));
+                () -> builder.build(settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression()));
     }
 
     /** Of this topic: what its settings demand, but never more than this broker takes. */

@@ -267,21 +267,16 @@ class SettingsLoaderTest {
 
     @ParameterizedTest
     @CsvSource({
-        "flush-interval, 1 s",
-        "compression.type, lz4",
-        "compression.threshold, 0",
-        "deduplication, on",
+        "flush-interval, 2 hours",
+        "compression.type, lz5",
+        "compression.threshold, 65 MiB",
+        "deduplication, sometimes",
     })
-    void aReservedSettingIsRefusedUnlessItKeepsItsDefault(String key, String value) {
+    void anInvalidTopicDefaultIsRejected(String key, String value) {
         assertThat(problems(Optional.empty(), Map.of(), Map.of("millrace." + key, value)))
                 .singleElement()
                 .asString()
-                .contains(key, "reserved");
-    }
-
-    @Test
-    void aReservedSettingMayRepeatItsDefault() {
-        load(Map.of("millrace.deduplication", "off", "millrace.flush-interval", "0 s"));
+                .contains("millrace." + key);
     }
 
     @ParameterizedTest

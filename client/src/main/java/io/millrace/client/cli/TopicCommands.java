@@ -46,10 +46,13 @@ final class TopicCommands implements Runnable {
             + " much of it for each replica of a partition, is kept; default: as the brokers are configured."
             + " max.message.bytes: the largest record; default: as the brokers are configured."
             + " compression.types: those of none, gzip, snappy, lz4, zstd that it takes, separated by commas;"
-            + " default: all. min.insync.replicas: with fewer in sync no records are taken; default: 1."
+            + " default: all. compression.type, compression.threshold.bytes: the codec for plain records that a broker"
+            + " encodes, and the batch size from which it is used; default: none, 1024."
+            + " min.insync.replicas: with fewer in sync no records are taken; default: 1."
             + " message.timestamp.after.max.ms: how far in the future a record's time may lie; default: 3600000."
             + " deduplication.window.ms, deduplication.window.records: a record is not written if"
-            + " one of the same key and value is among the latest; default: off.";
+            + " one of the same key and value is among the latest; default: off (deduplication.window.ms=off)."
+            + " Brokers can be configured with other flush, compression and deduplication defaults for new topics.";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec

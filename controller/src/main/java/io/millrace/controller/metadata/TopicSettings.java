@@ -1,6 +1,7 @@
 package io.millrace.controller.metadata;
 
 import io.millrace.protocol.FlushPolicy;
+import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import java.util.Collection;
 import java.util.Collections;
@@ -25,16 +26,21 @@ import java.util.TreeMap;
  *   max.message.bytes   1 to 67108864             as its brokers are configured, which is also the most
  *   compression.types   some of none, gzip,       all of them
  *                       snappy, lz4, zstd
+ *   compression.type    one of compression.types  none
+ *   compression.threshold.bytes    0 to 67108864     1024
  *   min.insync.replicas 1 to 100                  1; not more than the topic has replicas
  *   message.timestamp.after.max.ms 1 or more, or unlimited   3600000
- *   deduplication.window.ms        1 to 604800000    none; 120000 if the other is given
+ *   deduplication.window.ms        1 to 604800000, or off   off; 120000 if the other is given
  *   deduplication.window.records   1 to 1000000      none; 100000 if the other is given
  * </pre>
+ *
+ * <p>{@link TopicDefaults} adds the broker's defaults to the settings of a new topic.
  *
  * @param retentionMillis how long records are kept; {@link #NO_LIMIT} for ever, empty if not given
  * @param retentionBytes how much of them each replica of a partition keeps; the same
  * @param messageBytesMax the largest record, as a batch of its own; empty if not given
  * @param compression what its batches may be compressed with
+ * @param plainRecordCompression how the broker compresses the batches that it builds from plain records
  * @param minInSyncReplicas with fewer replicas in sync, a partition's leader among them, no records are taken
  * @param timestampAheadMillisMax how far a record's timestamp may lie in the future; {@link #NO_LIMIT}: at any time
  * @param deduplication how records are compared by content, if they are
@@ -45,6 +51,7 @@ public record TopicSettings(
         OptionalLong retentionBytes,
         OptionalInt messageBytesMax,
         CompressionTypes compression,
+        PlainRecordCompression plainRecordCompression,
         int minInSyncReplicas,
         long timestampAheadMillisMax,
         Optional<Deduplication> deduplication) {
@@ -54,6 +61,16 @@ public record TopicSettings(
      */
     public record Deduplication(long windowMillis, int windowRecords) {}
 
+    /**
+     * The codec for batches that the broker builds from plain records. Batches encoded by clients are stored unchanged.
+     *
+     * @param thresholdBytes the uncompressed size from which a batch is compressed
+     */
+    public record PlainRecordCompression(Compression type, int thresholdBytes) {
+        public static final int THRESHOLD_BYTES_MAX = 64 << 20;
+        public static final PlainRecordCompression DEFAULT = new PlainRecordCompression(Compression.NONE, 1024);
+    }
+
     /** The same as {@code Retention.UNLIMITED}, which the metadata does not know. */
     public static final long NO_LIMIT = Long.MAX_VALUE;
 
@@ -61,19 +78,21 @@ public record TopicSettings(
     public static final String TIMESTAMP_AHEAD_MAX = "message.timestamp.after.max.ms";
 
     private static final long TIMESTAMP_AHEAD_USUAL = 3_600_000;
-    private static final String FLUSH_POLICY = "flush.policy";
-    private static final String FLUSH_INTERVAL = "flush.interval.ms";
+    static final String FLUSH_POLICY = "flush.policy";
+    static final String FLUSH_INTERVAL = "flush.interval.ms";
     private static final long FLUSH_INTERVAL_USUAL = 1_000;
-    private static final long FLUSH_INTERVAL_MAX = 3_600_000;
+    public static final long FLUSH_INTERVAL_MAX = 3_600_000;
     private static final String RETENTION_MILLIS = "retention.ms";
     private static final String RETENTION_BYTES = "retention.bytes";
     private static final String MESSAGE_BYTES_MAX = "max.message.bytes";
     private static final long MESSAGE_BYTES_MAX_MAX = 64 << 20;
     private static final String MIN_IN_SYNC = "min.insync.replicas";
     private static final long MIN_IN_SYNC_MAX = 100;
-    private static final String DEDUPLICATION_MILLIS = "deduplication.window.ms";
-    private static final String DEDUPLICATION_RECORDS = "deduplication.window.records";
-    private static final long DEDUPLICATION_MILLIS_USUAL = 120_000;
+    static final String COMPRESSION_TYPE = "compression.type";
+    static final String COMPRESSION_THRESHOLD = "compression.threshold.bytes";
+    static final String DEDUPLICATION_MILLIS = "deduplication.window.ms";
+    static final String DEDUPLICATION_RECORDS = "deduplication.window.records";
+    static final long DEDUPLICATION_MILLIS_USUAL = 120_000;
     private static final long DEDUPLICATION_MILLIS_MAX = 7 * 24 * 3_600_000L;
     private static final long DEDUPLICATION_RECORDS_USUAL = 100_000;
     /** Each takes up to 64 bytes of memory, for each replica of a partition. */
@@ -86,12 +105,15 @@ public record TopicSettings(
             RETENTION_BYTES,
             MESSAGE_BYTES_MAX,
             CompressionTypes.SETTING,
+            COMPRESSION_TYPE,
+            COMPRESSION_THRESHOLD,
             MIN_IN_SYNC,
             TIMESTAMP_AHEAD_MAX,
             DEDUPLICATION_MILLIS,
             DEDUPLICATION_RECORDS);
 
     private static final String UNLIMITED = "unlimited";
+    private static final String OFF = "off";
     /** Beyond what any clock, or disk, will see. */
     private static final long RETENTION_MAX = 1L << 53;
 
@@ -101,6 +123,7 @@ public record TopicSettings(
             OptionalLong.empty(),
             OptionalInt.empty(),
             CompressionTypes.ANY,
+            PlainRecordCompression.DEFAULT,
             1,
             TIMESTAMP_AHEAD_USUAL,
             Optional.empty());
@@ -122,7 +145,9 @@ public record TopicSettings(
         OptionalInt messageBytesMax = messageBytes == null
                 ? OptionalInt.empty()
                 : OptionalInt.of((int) number(MESSAGE_BYTES_MAX, messageBytes, MESSAGE_BYTES_MAX_MAX));
-        String compression = left.remove(CompressionTypes.SETTING);
+        String types = left.remove(CompressionTypes.SETTING);
+        CompressionTypes compression = types == null ? CompressionTypes.ANY : CompressionTypes.of(types);
+        PlainRecordCompression plainRecordCompression = plainRecordCompression(left, compression);
         int minInSync = (int) number(MIN_IN_SYNC, taken(left, MIN_IN_SYNC, "1"), MIN_IN_SYNC_MAX);
         long timestampAhead = limit(left, TIMESTAMP_AHEAD_MAX).orElse(TIMESTAMP_AHEAD_USUAL);
         Optional<Deduplication> deduplication = deduplication(left);
@@ -134,7 +159,8 @@ public record TopicSettings(
                 retentionMillis,
                 retentionBytes,
                 messageBytesMax,
-                compression == null ? CompressionTypes.ANY : CompressionTypes.of(compression),
+                compression,
+                plainRecordCompression,
                 minInSync,
                 timestampAhead,
                 deduplication);
@@ -166,6 +192,11 @@ public record TopicSettings(
         if (otherFlush) {
             after.remove(FLUSH_INTERVAL);
         }
+        if (OFF.equals(set.get(DEDUPLICATION_MILLIS))) {
+            after.remove(DEDUPLICATION_RECORDS);
+        } else if (set.containsKey(DEDUPLICATION_RECORDS)) {
+            after.remove(DEDUPLICATION_MILLIS, OFF);
+        }
         after.putAll(set);
         TopicSettings unused = of(after);
         return after;
@@ -176,7 +207,36 @@ public record TopicSettings(
                 "there is no setting " + name + " of a topic; known are " + String.join(", ", NAMES));
     }
 
+    private static PlainRecordCompression plainRecordCompression(Map<String, String> left, CompressionTypes allowed) {
+        String threshold = left.remove(COMPRESSION_THRESHOLD);
+        int thresholdBytes = threshold == null
+                ? PlainRecordCompression.DEFAULT.thresholdBytes()
+                : (int) number(COMPRESSION_THRESHOLD, threshold, 0, PlainRecordCompression.THRESHOLD_BYTES_MAX);
+        String name = left.remove(COMPRESSION_TYPE);
+        if (name == null) {
+            return new PlainRecordCompression(Compression.NONE, thresholdBytes);
+        }
+        Compression type = CompressionTypes.named(name)
+                .orElseThrow(() -> new IllegalArgumentException(
+                        COMPRESSION_TYPE + " is " + name + ", but must be one of " + CompressionTypes.ANY));
+        if (!allowed.allow(type)) {
+            throw new IllegalArgumentException(COMPRESSION_TYPE + " is " + name + ", but " + CompressionTypes.SETTING
+                    + " allows only " + allowed + ". Change one of the two settings");
+        }
+        return new PlainRecordCompression(type, thresholdBytes);
+    }
+
+    /** The codec for a batch that the broker builds from plain records, given its uncompressed size in bytes. */
+    public Compression compressionForPlainRecords(int batchBytes) {
+        boolean skipped = batchBytes < plainRecordCompression.thresholdBytes() && compression.allow(Compression.NONE);
+        return skipped ? Compression.NONE : compression.closestTo(plainRecordCompression.type());
+    }
+
     private static Optional<Deduplication> deduplication(Map<String, String> left) {
+        if (left.remove(DEDUPLICATION_MILLIS, OFF) && left.containsKey(DEDUPLICATION_RECORDS)) {
+            throw new IllegalArgumentException(DEDUPLICATION_RECORDS + " cannot be set while " + DEDUPLICATION_MILLIS
+                    + " is off. Remove one of the two settings");
+        }
         if (!left.containsKey(DEDUPLICATION_MILLIS) && !left.containsKey(DEDUPLICATION_RECORDS)) {
             return Optional.empty();
         }
@@ -218,14 +278,18 @@ public record TopicSettings(
     }
 
     private static long number(String name, String text, long max) {
+        return number(name, text, 1, max);
+    }
+
+    private static long number(String name, String text, long min, long max) {
         boolean isNumber = text.matches("[0-9]{1,18}");
-        if (!isNumber || Long.parseLong(text) < 1 || Long.parseLong(text) > max) {
-            throw new IllegalArgumentException(name + " is a number from 1 to " + max + ", not " + text);
+        if (!isNumber || Long.parseLong(text) < min || Long.parseLong(text) > max) {
+            throw new IllegalArgumentException(name + " is a number from " + min + " to " + max + ", not " + text);
         }
         return Long.parseLong(text);
     }
 
-    private static String nameOf(FlushPolicy.When when) {
+    static String nameOf(FlushPolicy.When when) {
         return when.name().toLowerCase(Locale.ROOT);
     }
 
@@ -249,6 +313,12 @@ public record TopicSettings(
         messageBytesMax.ifPresent(bytes -> all.put(MESSAGE_BYTES_MAX, Integer.toString(bytes)));
         if (!compression.equals(CompressionTypes.ANY)) {
             all.put(CompressionTypes.SETTING, compression.toString());
+        }
+        if (plainRecordCompression.type() != Compression.NONE) {
+            all.put(COMPRESSION_TYPE, CompressionTypes.nameOf(plainRecordCompression.type()));
+        }
+        if (!plainRecordCompression.equals(PlainRecordCompression.DEFAULT)) {
+            all.put(COMPRESSION_THRESHOLD, Integer.toString(plainRecordCompression.thresholdBytes()));
         }
         if (minInSyncReplicas > 1) {
             all.put(MIN_IN_SYNC, Integer.toString(minInSyncReplicas));

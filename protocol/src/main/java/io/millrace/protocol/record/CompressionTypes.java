@@ -3,6 +3,7 @@ package io.millrace.protocol.record;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -36,9 +37,7 @@ public record CompressionTypes(Set<Compression> allowed) {
     public static CompressionTypes of(String setting) {
         Set<Compression> named = EnumSet.noneOf(Compression.class);
         for (String name : setting.split(",", -1)) {
-            named.add(EnumSet.allOf(Compression.class).stream()
-                    .filter(compression -> nameOf(compression).equals(name.strip()))
-                    .findAny()
+            named.add(named(name.strip())
                     .orElseThrow(() -> new IllegalArgumentException(
                             SETTING + " is some of " + ANY + ", separated by commas, not " + setting)));
         }
@@ -54,6 +53,13 @@ public record CompressionTypes(Set<Compression> allowed) {
         return allow(wanted)
                 ? wanted
                 : INSTEAD.stream().filter(this::allow).findFirst().orElseThrow();
+    }
+
+    /** The codec with this lower-case name; empty if there is none. */
+    public static Optional<Compression> named(String name) {
+        return EnumSet.allOf(Compression.class).stream()
+                .filter(compression -> nameOf(compression).equals(name))
+                .findAny();
     }
 
     public static String nameOf(Compression compression) {
