@@ -46,6 +46,13 @@ public sealed interface Failure {
     record InvalidRequest(String field, String problem) implements Failure {}
 
     /**
+     * The rejection of an encoded batch because of one of its records.
+     *
+     * @param index the record's position in the batch, starting at 0
+     */
+    record InvalidRecord(int index, Failure cause) implements Failure {}
+
+    /**
      * Messages of an atomic request are bad, and told as the first of them.
      *
      * @param bad by their places in the request; at least one

@@ -55,6 +55,8 @@ public enum FailureReason {
     PROTOCOL_MISMATCH(Effect.FAULT),
     /** The producer's buffer stayed full for as long as a send may block. Metadata: limit_bytes. */
     BUFFER_FULL(Effect.REFUSED),
+    /** The record was not written because another record of its atomic batch is invalid. Metadata: record_index. */
+    BATCH_ABORTED(Effect.REFUSED),
     /** The client, or the producer, was closed first. */
     CLOSED(Effect.REFUSED),
     /** The calling thread was interrupted while it waited; the call itself may go on. */

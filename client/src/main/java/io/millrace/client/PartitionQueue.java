@@ -141,14 +141,67 @@ final class PartitionQueue {
         }
     }
 
+    /**
+     * Appends the records as one batch that is never split or shared with other records. It takes its place in the send
+     * order and gets sequence numbers like any other batch.
+     */
+    void appendAtomically(List<Taken> records) {
+        try {
+            ProducerBatch batch = atomicBatch(records);
+            synchronized (this) {
+                if (takesNoMore) {
+                    throw Producer.closedFailure();
+                }
+                closeBatch();
+                window.add(batch);
+                recordsAppended += records.size();
+            }
+        } catch (RuntimeException | Error e) { // out of memory, or closed
+            synchronized (this) {
+                takesNoMore |= settings.stopAtFailure();
+            }
+            MillraceException failure = Futures.failure(e).forNothingSent();
+            records.forEach(record -> owner.notTaken(record, failure));
+            return;
+        }
+        calls.metadata().keepFresh(topic);
+        sendWhatIsDue();
+    }
+
+    private ProducerBatch atomicBatch(List<Taken> records) {
+        // An upper bound, because each record reserves a batch header of its own.
+        int bytes = records.stream().mapToInt(Taken::bufferBytes).sum();
+        ProducerBatch batch = newBatch(bytes, bytes);
+        batch.markAtomic();
+        for (Taken taken : records) {
+            if (!batch.tryAppend(taken.record(), timestampOf(taken.record()), taken.bufferBytes(), taken.outcome())) {
+                throw new IllegalStateException("records exceed the buffer space that was reserved for them");
+            }
+        }
+        return batch;
+    }
+
+    private ProducerBatch newBatch(int sizeMax, int sizeExpected) {
+        return new ProducerBatch(
+                sizeMax,
+                sizeExpected,
+                settings.compression(),
+                () -> calls.metadata().compressionOf(topic),
+                timers.nanoTime());
+    }
+
+    private long timestampOf(ProducerRecord record) {
+        Long given = record.timestampMillis();
+        return given == null ? timers.currentTimeMillis() : given;
+    }
+
     /** Whether it is the first of a batch: else nothing has changed that could be sent. */
     private boolean add(Taken taken) {
         if (takesNoMore) {
             throw Producer.closedFailure();
         }
         ProducerRecord record = taken.record();
-        Long given = record.timestampMillis();
-        long timestampMillis = given == null ? timers.currentTimeMillis() : given;
+        long timestampMillis = timestampOf(record);
         ProducerBatch batch = open;
         if (batch != null && batch.tryAppend(record, timestampMillis, taken.bufferBytes(), taken.outcome())) {
             recordsAppended++;
@@ -156,12 +209,7 @@ final class PartitionQueue {
         }
         closeBatch();
         long alone = RecordBatchBuilder.sizeOfBatchOf(record.key(), record.value(), record.headers());
-        batch = new ProducerBatch(
-                (int) Math.max(settings.batchBytesMax(), alone),
-                lastBatchBytes,
-                settings.compression(),
-                () -> calls.metadata().compressionOf(topic),
-                timers.nanoTime());
+        batch = newBatch((int) Math.max(settings.batchBytesMax(), alone), lastBatchBytes);
         if (!batch.tryAppend(record, timestampMillis, taken.bufferBytes(), taken.outcome())) {
             throw new IllegalStateException("a record does not fit into a batch of its own size");
         }

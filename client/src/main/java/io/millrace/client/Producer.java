@@ -98,12 +98,15 @@ public final class Producer implements AutoCloseable {
         } catch (MillraceException e) {
             refuse(outcome, e);
         } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            refuse(
-                    outcome,
-                    new MillraceException(
-                            FailureReason.INTERRUPTED, "interrupted while waiting to send", Map.of(), false, null, e));
+            refuse(outcome, interrupted(e));
         }
+    }
+
+    /** Restores the thread's interrupt flag and returns the failure to report. */
+    private static MillraceException interrupted(InterruptedException cause) {
+        Thread.currentThread().interrupt();
+        return new MillraceException(
+                FailureReason.INTERRUPTED, "interrupted while waiting to send", Map.of(), false, null, cause);
     }
 
     /** Of a record that was not taken: those before it are still written. */
@@ -136,28 +139,110 @@ public final class Producer implements AutoCloseable {
         return Futures.await(outcome);
     }
 
-    /**
-     * Sends several records, each for itself: a bad one does not take others along. Those of one partition leave in as few batches
-     * as they fit into. May wait as {@link #send(ProducerRecord)} does, for each.
-     *
-     * @return what became of each record, in their order; it does not fail
-     */
+    /** Same as {@link #sendBatch(List, BatchMode)} with {@link BatchMode#PARTIAL}. */
     public CompletableFuture<List<SendResult>> sendBatch(List<ProducerRecord> records) {
-        List<CompletableFuture<SendResult>> results = new ArrayList<>(records.size());
+        return sendBatch(records, BatchMode.PARTIAL);
+    }
+
+    /**
+     * Sends several records and reports a result for each. In both modes, the records keep their order relative to this
+     * producer's other sends, and an idempotent producer's retries never write them twice. May block like
+     * {@link #send(ProducerRecord)}.
+     *
+     * @param mode whether an invalid record fails alone or fails the whole batch
+     * @return one result per record, in the order of {@code records}; the future never completes exceptionally
+     */
+    public CompletableFuture<List<SendResult>> sendBatch(List<ProducerRecord> records, BatchMode mode) {
+        List<SendFuture> outcomes =
+                switch (mode) {
+                    case ATOMIC -> sendAtomically(records);
+                    case PARTIAL -> sendEach(records);
+                };
+        List<CompletableFuture<SendResult>> results = outcomes.stream()
+                .map(outcome -> outcome.<SendResult>handle((position, thrown) -> thrown == null
+                        ? new SendResult.Written(position)
+                        : new SendResult.Failed(Futures.failure(thrown))))
+                .toList();
+        return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
+    }
+
+    private List<SendFuture> sendEach(List<ProducerRecord> records) {
+        List<SendFuture> outcomes = new ArrayList<>(records.size());
         Gathered gathered = new Gathered();
         try {
             for (ProducerRecord record : records) {
                 SendFuture outcome = new SendFuture();
                 send(record, outcome, gathered);
-                results.add(outcome.handle((position, thrown) -> thrown == null
-                        ? new SendResult.Written(position)
-                        : new SendResult.Failed(Futures.failure(thrown))));
+                outcomes.add(outcome);
             }
         } finally {
             gathered.append();
         }
-        return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
-                .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
+        return outcomes;
+    }
+
+    private List<SendFuture> sendAtomically(List<ProducerRecord> records) {
+        if (records.isEmpty()) {
+            return List.of();
+        }
+        List<SendFuture> outcomes = new ArrayList<>(records.size());
+        List<PartitionQueue.Taken> batch = new ArrayList<>(records.size());
+        long totalBytes = 0;
+        for (ProducerRecord record : records) {
+            ProducerRecord intercepted = settings.hooks().beforeSend(record);
+            SendFuture outcome = new SendFuture();
+            outcomes.add(outcome);
+            long bytes = PartitionQueue.bufferBytesOf(intercepted);
+            totalBytes += bytes; // If the cast below overflows, reserve() rejects this total.
+            batch.add(new PartitionQueue.Taken(
+                    intercepted, (int) bytes, settings.hooks().afterInterceptors(intercepted, outcome)));
+        }
+        try {
+            if (closed) {
+                throw closedFailure();
+            }
+            PartitionQueue queue = commonQueue(batch, totalBytes);
+            reserve("an atomic batch", totalBytes, null);
+            queue.appendAtomically(batch);
+        } catch (MillraceException e) {
+            batch.forEach(taken -> refuse(taken.outcome(), e));
+        } catch (InterruptedException e) {
+            MillraceException failure = interrupted(e);
+            batch.forEach(taken -> refuse(taken.outcome(), failure));
+        }
+        return outcomes;
+    }
+
+    /** The queue of the single partition to which all records of an atomic batch belong. */
+    private PartitionQueue commonQueue(List<PartitionQueue.Taken> batch, long totalBytes) throws InterruptedException {
+        ProducerRecord first = batch.get(0).record();
+        TopicQueues queues = queuesOf(first.topic());
+        Integer common = null;
+        for (int i = 0; i < batch.size(); i++) {
+            ProducerRecord record = batch.get(i).record();
+            if (!record.topic().equals(first.topic())) {
+                throw spansPartitions(i, "topic " + record.topic(), "topic " + first.topic());
+            }
+            if (record.partition() != null
+                    || record.key() != null
+                    || settings.hooks().chooser() != null) {
+                int partition = partitionOf(record, queues, batch.get(i).bufferBytes(), null);
+                if (common != null && common != partition) {
+                    throw spansPartitions(i, "partition " + partition, "partition " + common);
+                }
+                common = partition;
+            }
+        }
+        return queues.queue(common == null ? partitionOf(first, queues, totalBytes, null) : common);
+    }
+
+    private static MillraceException spansPartitions(int index, String actual, String expected) {
+        return new MillraceException(
+                FailureReason.INVALID_REQUEST,
+                "An atomic batch must belong to one partition: record " + index + " belongs to " + actual
+                        + ", earlier records to " + expected + ". Use one key or one partition, or BatchMode.PARTIAL",
+                Map.of("field", "partition"));
     }
 
     /** Records of one call that have their room in the buffer, and wait for each other: never while that call waits for something. */
@@ -183,11 +268,7 @@ public final class Producer implements AutoCloseable {
         TopicQueues queues = queuesOf(record.topic());
         long bytes = PartitionQueue.bufferBytesOf(record);
         int partition = partitionOf(record, queues, bytes, gathered);
-        reserve(bytes, gathered);
-        if (abandoned) { // while it waited for room
-            bufferBytes.release((int) bytes);
-            throw closedFailure();
-        }
+        reserve("a record", bytes, gathered);
         PartitionQueue queue = queues.queue(partition);
         PartitionQueue.Taken taken = new PartitionQueue.Taken(record, (int) bytes, outcome);
         if (gathered == null) {
@@ -377,11 +458,20 @@ public final class Producer implements AutoCloseable {
         return chosen;
     }
 
-    private void reserve(long bytes, @Nullable Gathered gathered) throws InterruptedException {
+    /** @param what the subject of the error message if the bytes can never fit */
+    private void reserve(String what, long bytes, @Nullable Gathered gathered) throws InterruptedException {
+        acquire(what, bytes, gathered);
+        if (abandoned) { // while waiting for buffer space
+            bufferBytes.release((int) bytes);
+            throw closedFailure();
+        }
+    }
+
+    private void acquire(String what, long bytes, @Nullable Gathered gathered) throws InterruptedException {
         if (bytes > settings.bufferBytesMax()) {
             throw new MillraceException(
                     FailureReason.MESSAGE_TOO_LARGE,
-                    "a record of " + bytes + " bytes does not fit into the producer's buffer of "
+                    what + " of " + bytes + " bytes does not fit into the producer's buffer of "
                             + settings.bufferBytesMax(),
                     bufferLimit(bytes));
         }

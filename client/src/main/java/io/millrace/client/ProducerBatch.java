@@ -10,12 +10,15 @@ import io.millrace.protocol.v1.ProduceResponse;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Records of one partition that travel together, and who is to hear of them. Guarded by its {@link PartitionQueue}. */
 final class ProducerBatch {
     private static final int RECORDS_EXPECTED = 16;
+    /** The key in an error's metadata that identifies the record for which the broker rejected a batch. */
+    private static final String RECORD_INDEX = "record_index";
 
     final long createdNanos;
     private final int sizeMax;
@@ -29,6 +32,7 @@ final class ProducerBatch {
 
     private long[] timestampsMillis = new long[RECORDS_EXPECTED];
     private int bufferBytes;
+    private boolean atomic;
     private boolean numbered;
     private long producerId;
     private short epoch;
@@ -78,6 +82,15 @@ final class ProducerBatch {
     private void add(long timestampMillis, SendCallback outcome) {
         timestampsMillis[outcomes.size()] = timestampMillis;
         outcomes.add(outcome);
+    }
+
+    /** Forbids splitting the batch, so that all of its records are written or none is. */
+    void markAtomic() {
+        atomic = true;
+    }
+
+    boolean isAtomic() {
+        return atomic;
     }
 
     int recordCount() {
@@ -199,6 +212,22 @@ final class ProducerBatch {
     }
 
     void fail(MillraceException failure) {
-        outcomes.forEach(outcome -> Producer.tell(outcome, null, failure));
+        String invalidIndex = atomic ? failure.metadata().get(RECORD_INDEX) : null;
+        MillraceException ofOthers = invalidIndex == null ? failure : aborted(invalidIndex, failure);
+        for (int i = 0; i < outcomes.size(); i++) {
+            boolean isInvalid = invalidIndex != null && invalidIndex.equals(Integer.toString(i));
+            Producer.tell(outcomes.get(i), null, isInvalid ? failure : ofOthers);
+        }
+    }
+
+    private static MillraceException aborted(String invalidIndex, MillraceException cause) {
+        return new MillraceException(
+                FailureReason.BATCH_ABORTED,
+                "The atomic batch was rejected because record " + invalidIndex + " is invalid (" + cause.getMessage()
+                        + "). Fix or remove that record and send the batch again",
+                Map.of(RECORD_INDEX, invalidIndex),
+                cause.isOutcomeUnknown(),
+                null,
+                cause);
     }
 }

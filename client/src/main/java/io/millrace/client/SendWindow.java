@@ -331,7 +331,8 @@ final class SendWindow {
     }
 
     private static boolean isToBeSplit(Sending sending) {
-        return mayBeOfSomeRecords(sending.failure())
+        return !sending.batch.isAtomic()
+                && mayBeOfSomeRecords(sending.failure())
                 && !sending.failure().isOutcomeUnknown()
                 && sending.batch.recordCount() > 1;
     }

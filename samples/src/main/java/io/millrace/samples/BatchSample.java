@@ -1,5 +1,7 @@
 package io.millrace.samples;
 
+import io.millrace.client.BatchMode;
+import io.millrace.client.FailureReason;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.Producer;
 import io.millrace.client.ProducerRecord;
@@ -8,11 +10,13 @@ import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Sends a thousand records at once, one of which is too large, and looks at what became of each. */
+/** A batch of a thousand records, one of which is too large, sent in both batch modes. */
 public final class BatchSample {
     private static final String TOPIC = "sample-batch";
     private static final int RECORDS = 1_000;
     private static final int TOO_LARGE = 500;
+    /** The broker's default max-message-size. The record's overhead takes it over the limit. */
+    private static final int LARGE_VALUE_BYTES = 1 << 20;
 
     private BatchSample() {}
 
@@ -23,29 +27,36 @@ public final class BatchSample {
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 1);
         long before = Sample.endOffset(client, TOPIC, 0);
-
         List<ProducerRecord> records = new ArrayList<>();
         for (int i = 0; i < RECORDS; i++) {
-            records.add(ProducerRecord.of(TOPIC, Bytes.utf8(i == TOO_LARGE ? "x".repeat(3 << 20) : "value-" + i)));
+            String value = i == TOO_LARGE ? "x".repeat(LARGE_VALUE_BYTES) : "value-" + i;
+            records.add(ProducerRecord.of(TOPIC, Bytes.utf8(value)));
         }
-        int written = 0;
+
         try (Producer producer = client.newProducer()) {
-            List<SendResult> results = producer.sendBatch(records).join();
-            for (int i = 0; i < RECORDS; i++) {
-                SendResult result = results.get(i);
-                if (result instanceof SendResult.Failed failed) {
-                    System.out.println("record " + i + " was not written: "
-                            + failed.failure().reason() + ", "
-                            + failed.failure().getMessage());
-                    Sample.require(i == TOO_LARGE, "only the one that is too large is refused");
-                } else {
-                    written++;
-                }
+            Sample.require(send(producer, records, BatchMode.PARTIAL) == RECORDS - 1, "PARTIAL writes valid records");
+            Sample.require(send(producer, records, BatchMode.ATOMIC) == 0, "ATOMIC writes all records or none");
+            records.remove(TOO_LARGE);
+            Sample.require(send(producer, records, BatchMode.ATOMIC) == RECORDS - 1, "a valid batch is written");
+        }
+        Sample.require(
+                Sample.endOffset(client, TOPIC, 0) == before + 2 * (RECORDS - 1),
+                "the partition has exactly the acknowledged records");
+    }
+
+    /** Prints the results and returns the number of records that were written. */
+    private static int send(Producer producer, List<ProducerRecord> records, BatchMode mode) {
+        List<SendResult> results = producer.sendBatch(records, mode).join();
+        int written = 0;
+        for (int i = 0; i < results.size(); i++) {
+            if (!(results.get(i) instanceof SendResult.Failed failed)) {
+                written++;
+            } else if (failed.failure().reason() != FailureReason.BATCH_ABORTED) {
+                System.out.println(mode + ": record " + i + " failed with " + failed.failure().reason());
+                Sample.require(i == TOO_LARGE, "only the large record is invalid");
             }
         }
-        System.out.println(written + " of " + RECORDS + " written, from offset " + before + " on");
-        Sample.require(written == RECORDS - 1, "a bad record does not take others along");
-        Sample.require(
-                Sample.endOffset(client, TOPIC, 0) == before + written, "exactly what was acknowledged is there");
+        System.out.println(mode + ": " + written + " of " + records.size() + " records written");
+        return written;
     }
 }

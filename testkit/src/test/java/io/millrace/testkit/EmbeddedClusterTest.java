@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.client.Admin;
+import io.millrace.client.BatchMode;
+import io.millrace.client.FailureReason;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.Producer;
 import io.millrace.client.ProducerRecord;
@@ -74,7 +76,7 @@ class EmbeddedClusterTest {
     }
 
     @Test
-    void aRecordFromTheFutureFailsAndTakesNoOtherAlong() {
+    void aRecordFromTheFutureFailsAloneUnlessItsBatchIsAtomic() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer()) {
@@ -89,6 +91,13 @@ class EmbeddedClusterTest {
                     .isInstanceOfSatisfying(SendResult.Failed.class, failed -> assertThat(failed.failure())
                             .hasMessageContaining("message.timestamp.after.max.ms"));
             assertThat(client.reader("orders", 0).offsets().join().latest()).isEqualTo(3);
+
+            assertThat(producer.sendBatch(List.of(now, inMicros, now), BatchMode.ATOMIC).join())
+                    .extracting(result -> ((SendResult.Failed) result).failure().reason())
+                    .containsExactly(
+                            FailureReason.BATCH_ABORTED, FailureReason.INVALID_REQUEST, FailureReason.BATCH_ABORTED);
+            assertThat(offsets(written(producer.sendBatch(List.of(now, now), BatchMode.ATOMIC))))
+                    .containsExactly(3L, 4L);
         }
     }
 

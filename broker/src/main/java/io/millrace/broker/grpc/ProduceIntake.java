@@ -277,7 +277,7 @@ final class ProduceIntake {
                     RecordBatch.RecordSizes sizes = batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.all() : 0;
                     problem = problemWith(batch, sizes.largest(), settings)
-                            .or(() -> tooFarAhead(batch.maxTimestampMillis(), now, settings));
+                            .or(() -> recordTooFarAhead(batch, now, settings));
                     plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.all() : 0;
                 } catch (CorruptRecordBatchException e) {
                     problem = Optional.of(corrupt(e));
@@ -329,10 +329,24 @@ final class ProduceIntake {
         for (int i = 0; records.next(); i++) {
             Optional<Failure> found = tooLarge(i, (long) RecordBatch.HEADER_SIZE + records.sizeInBytes(), limit);
             if (found.isPresent()) {
-                return found;
+                return Optional.of(new Failure.InvalidRecord(i, found.get()));
             }
         }
         return Optional.empty();
+    }
+
+    private Optional<Failure> recordTooFarAhead(RecordBatch batch, long now, TopicSettings settings) {
+        Optional<Failure> ofBatch = tooFarAhead(batch.maxTimestampMillis(), now, settings);
+        if (ofBatch.isPresent()) {
+            RecordCursor records = batch.cursor(decompressedBytesMax);
+            for (int i = 0; records.next(); i++) {
+                Optional<Failure> found = tooFarAhead(records.timestampMillis(), now, settings);
+                if (found.isPresent()) {
+                    return Optional.of(new Failure.InvalidRecord(i, found.get()));
+                }
+            }
+        }
+        return ofBatch;
     }
 
     private static Optional<Failure> tooLarge(int index, long sizeBytes, int limit) {

@@ -56,6 +56,8 @@ final class Statuses {
     static Told tell(Failure failure) {
         if (failure instanceof Failure.MessagesRejected f) {
             return tell(f.first());
+        } else if (failure instanceof Failure.InvalidRecord f) {
+            return tell(f.cause()).with("record_index", f.index());
         } else if (failure instanceof Failure.UnknownTopic f) {
             return told(Status.Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, "there is no topic '" + f.topic() + "'")
                     .with("topic", f.topic());

@@ -69,6 +69,13 @@ class StatusesTest {
                         false,
                         "size_bytes",
                         "limit_bytes"),
+                row(
+                        new Failure.InvalidRecord(3, new Failure.InvalidRequest("f", "wrong")),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.INVALID_REQUEST,
+                        false,
+                        "field",
+                        "record_index"),
                 row(new Failure.UnknownBroker(9), Code.NOT_FOUND, ErrorReason.UNKNOWN_BROKER, false, "broker"),
                 row(
                         new Failure.ReassignmentRefused("no"),

@@ -1,0 +1,136 @@
+package io.millrace.client;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.grpc.Status;
+import io.millrace.protocol.Bytes;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+class AtomicBatchTest {
+    private final ClientFixture fixture = new ClientFixture();
+    private final FakeCluster cluster = fixture.cluster;
+
+    @AfterEach
+    void close() {
+        fixture.close();
+    }
+
+    @Test
+    void aRetriedBatchIsWrittenOnceAndInOrderWithOtherSends() {
+        cluster.createTopic("orders", 1);
+        cluster.nextProduce(FakeCluster.Append::run, append -> {
+            append.run();
+            throw Status.UNAVAILABLE.withDescription("connection reset").asRuntimeException();
+        });
+        fixture.timers.hold();
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofSeconds(1)));
+
+        var before = producer.send(record("before"));
+        var batch = producer.sendBatch(records("a", "b", "c"), BatchMode.ATOMIC);
+        var after = producer.send(record("after"));
+        fixture.timers.release();
+        producer.flush();
+
+        assertThat(before.join().offset()).isZero();
+        assertThat(positions(batch)).extracting(RecordPosition::offset).containsExactly(1L, 2L, 3L);
+        assertThat(after.join().offset()).isEqualTo(4);
+        assertThat(cluster.values("orders", 0)).containsExactly("before", "a", "b", "c", "after");
+    }
+
+    @Test
+    void aBatchIsOneRequestEvenIfItExceedsTheBatchSize() {
+        cluster.createTopic("orders", 3);
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
+
+        assertThat(positions(producer.sendBatch(kilobytes(20), BatchMode.ATOMIC)))
+                .hasSize(20);
+        assertThat(cluster.produceLog()).hasSize(1);
+    }
+
+    @Test
+    void aRejectedBatchIsNotSplitAndLeavesNoSequenceGap() {
+        cluster.createTopic("orders", 1);
+        cluster.limitRequestsTo(5_000);
+        Producer producer = fixture.client.newProducer();
+
+        var before = producer.send(record("before"));
+        var batch = producer.sendBatch(kilobytes(8), BatchMode.ATOMIC);
+        var after = producer.send(record("after"));
+
+        assertThat(reasons(batch)).hasSize(8).containsOnly(FailureReason.MESSAGE_TOO_LARGE);
+        CompletableFuture.allOf(before, after).join();
+        assertThat(cluster.values("orders", 0)).containsExactly("before", "after");
+        assertThat(positions(producer.sendBatch(kilobytes(8), BatchMode.PARTIAL)))
+                .hasSize(8);
+    }
+
+    @Test
+    void recordsWithoutKeyOrPartitionGoWhereTheOthersGo() {
+        cluster.createTopic("orders", 8);
+        Producer producer = fixture.client.newProducer();
+
+        positions(producer.sendBatch(List.of(record("a"), record("b").toPartition(5), record("c")), BatchMode.ATOMIC));
+
+        assertThat(cluster.values("orders", 5)).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void aBatchThatSpansPartitionsFailsWithoutARequest() {
+        cluster.createTopic("orders", 2);
+        Producer producer = fixture.client.newProducer();
+
+        for (ProducerRecord other : List.of(record("b").toPartition(1), ProducerRecord.of("other", null))) {
+            assertThat(reasons(producer.sendBatch(List.of(record("a").toPartition(0), other), BatchMode.ATOMIC)))
+                    .containsExactly(FailureReason.INVALID_REQUEST, FailureReason.INVALID_REQUEST);
+        }
+        assertThat(cluster.produceLog()).isEmpty();
+    }
+
+    @Test
+    void aBatchReservesAndReleasesBufferSpaceAsAWhole() {
+        cluster.createTopic("orders", 1);
+        Producer producer = fixture.client.newProducer(
+                ProducerSettings.DEFAULT.withBatchBytesMax(1024).withBufferBytesMax(5_000));
+
+        assertThat(reasons(producer.sendBatch(kilobytes(5), BatchMode.ATOMIC)))
+                .containsOnly(FailureReason.MESSAGE_TOO_LARGE);
+        for (int i = 0; i < 3; i++) {
+            assertThat(positions(producer.sendBatch(kilobytes(4), BatchMode.ATOMIC)))
+                    .hasSize(4);
+        }
+        assertThat(producer.sendBatch(List.of(), BatchMode.ATOMIC).join()).isEmpty();
+        producer.close();
+        assertThat(reasons(producer.sendBatch(records("late"), BatchMode.ATOMIC)))
+                .containsExactly(FailureReason.CLOSED);
+    }
+
+    private static ProducerRecord record(String value) {
+        return ProducerRecord.of("orders", Bytes.utf8(value));
+    }
+
+    private static List<ProducerRecord> records(String... values) {
+        return Stream.of(values).map(AtomicBatchTest::record).toList();
+    }
+
+    private static List<ProducerRecord> kilobytes(int count) {
+        return IntStream.range(0, count).mapToObj(i -> record("x".repeat(1_000))).toList();
+    }
+
+    private static List<RecordPosition> positions(CompletableFuture<List<SendResult>> results) {
+        return results.join().stream()
+                .map(result -> ((SendResult.Written) result).position())
+                .toList();
+    }
+
+    private static List<FailureReason> reasons(CompletableFuture<List<SendResult>> results) {
+        return results.join().stream()
+                .map(result -> ((SendResult.Failed) result).failure().reason())
+                .toList();
+    }
+}
