@@ -13,5 +13,5 @@ public interface CommitCallback {
      * @param offsets that were to be committed
      * @param failure null if they all were
      */
-    void completed(Map<TopicPartition, Long> offsets, @Nullable MillraceException failure);
+    void completed(Map<TopicPartition, OffsetAndMetadata> offsets, @Nullable MillraceException failure);
 }

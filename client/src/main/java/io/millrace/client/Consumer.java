@@ -576,10 +576,11 @@ public final class Consumer implements AutoCloseable {
     }
 
     /**
-     * Commits these: of each partition, the offset of the next record to handle. One that is lower than what the group has committed counts only
-     * after a {@link #seek}: else it is taken for a commit that was overtaken, and succeeds without effect. Otherwise as {@link #commitSync()}.
+     * Commits, for each partition, the offset of the next record to handle and its metadata. An offset below the committed
+     * one takes effect only after a {@link #seek}; otherwise it is treated as a delayed commit and succeeds without
+     * effect. Blocks and throws like {@link #commitSync()}.
      */
-    public void commitSync(Map<TopicPartition, Long> offsets) {
+    public void commitSync(Map<TopicPartition, OffsetAndMetadata> offsets) {
         Futures.await(requireGroup().commit(Map.copyOf(offsets)));
     }
 
@@ -595,7 +596,7 @@ public final class Consumer implements AutoCloseable {
             if (isByHandler && !handled.isAwaited(record)) {
                 return; // the application has gone elsewhere since, or does not read the partition any more
             }
-            committed = requireGroup().commit(Map.of(record.partition(), handled.through(record)));
+            committed = requireGroup().commit(Map.of(record.partition(), new OffsetAndMetadata(handled.through(record))));
         }
         Futures.await(committed);
     }
@@ -608,8 +609,8 @@ public final class Consumer implements AutoCloseable {
     }
 
     /** As {@link #commitSync(Map)}, without waiting: the callback hears what became of it. */
-    public void commitAsync(Map<TopicPartition, Long> offsets, CommitCallback callback) {
-        Map<TopicPartition, Long> copy = Map.copyOf(offsets);
+    public void commitAsync(Map<TopicPartition, OffsetAndMetadata> offsets, CommitCallback callback) {
+        Map<TopicPartition, OffsetAndMetadata> copy = Map.copyOf(offsets);
         // Elsewhere than where it ends: other commits may wait for that, and the callback for them.
         var unused = requireGroup()
                 .commit(copy)
@@ -619,12 +620,12 @@ public final class Consumer implements AutoCloseable {
     }
 
     /**
-     * What the group has committed of these partitions; those for which it has nothing are missing. Blocks.
+     * Returns the group's committed offsets with their metadata. Partitions without a commit are omitted. Blocks.
      *
      * @throws MillraceException what any call may fail with
      * @throws IllegalStateException if the settings name no group
      */
-    public Map<TopicPartition, Long> committed(Collection<TopicPartition> partitions) {
+    public Map<TopicPartition, OffsetAndMetadata> committed(Collection<TopicPartition> partitions) {
         return Futures.await(requireGroup().committed(partitions));
     }
 
@@ -693,11 +694,11 @@ public final class Consumer implements AutoCloseable {
         return feeds.get(feed.partition()) == feed;
     }
 
-    private Map<TopicPartition, Long> progress() {
+    private Map<TopicPartition, OffsetAndMetadata> progress() {
         if (running == null) {
             feeds.values().forEach(this::reached);
         }
-        return handled.handled();
+        return OffsetAndMetadata.withoutMetadata(handled.handled());
     }
 
     private void checkOpen() {

@@ -54,7 +54,9 @@ final class GroupMember {
     record Beginning(Owned owned, OptionalLong committed) {}
 
     private static final Duration HEARTBEAT_FIRST = Duration.ofSeconds(3);
-    /** Partitions in a request; the longest names of topics make half a MiB of them. */
+    /** The most bytes of offsets in one commit request. Brokers accept 1 MiB. */
+    private static final int COMMIT_BYTES_MAX = 512 * 1024;
+    /** The most partitions in one commit request. */
     private static final int COMMITTED_AT_ONCE_MAX = 2_000;
     /** The part of a session for which a heartbeat is waited for when its answer is due: there must be time to ask another broker. */
     private static final int SESSION_PARTS = 6;
@@ -526,7 +528,7 @@ final class GroupMember {
     }
 
     /** What the group has committed for these; those for which it has nothing are missing. */
-    CompletableFuture<Map<TopicPartition, Long>> committed(Collection<TopicPartition> partitions) {
+    CompletableFuture<Map<TopicPartition, OffsetAndMetadata>> committed(Collection<TopicPartition> partitions) {
         if (partitions.isEmpty()) { // which would ask for all that the group has committed
             return CompletableFuture.completedFuture(Map.of());
         }
@@ -538,10 +540,10 @@ final class GroupMember {
                 .build();
         return call(GroupServiceGrpc.getFetchOffsetsMethod(), request, Duration.ZERO)
                 .thenApply(answer -> {
-                    Map<TopicPartition, Long> found = new HashMap<>();
+                    Map<TopicPartition, OffsetAndMetadata> found = new HashMap<>();
                     answer.getOffsetsList()
                             .forEach(each -> found.put(
-                                    new TopicPartition(each.getTopic(), each.getPartition()), each.getOffset()));
+                                    new TopicPartition(each.getTopic(), each.getPartition()), new OffsetAndMetadata(each.getOffset(), each.getMetadata())));
                     return found;
                 });
     }
@@ -554,7 +556,7 @@ final class GroupMember {
      * @param persists whether it is tried again while a partition has no leader
      */
     CompletableFuture<Boolean> commit(
-            Map<TopicPartition, Long> handled, String memberId, boolean mayGoBack, boolean persists) {
+            Map<TopicPartition, OffsetAndMetadata> handled, String memberId, boolean mayGoBack, boolean persists) {
         CommitOffsetsRequest.Builder request =
                 CommitOffsetsRequest.newBuilder().setGroup(settings.group()).setAllowBack(mayGoBack);
         List<PartitionCommit> offsets = new ArrayList<>(handled.size());
@@ -576,19 +578,34 @@ final class GroupMember {
                     .setTopic(partition.topic())
                     .setTopicId(topicIds.getOrDefault(partition, 0L))
                     .setPartition(partition.partition())
-                    .setOffset(offset)
+                    .setOffset(offset.offset())
+                    .setMetadata(offset.metadata())
                     .build()));
         }
         long giveUpNanos =
                 timers.nanoTime() + (persists ? clientSettings.timeout().toNanos() : 0);
         List<CompletableFuture<Boolean>> parts = new ArrayList<>();
-        for (int from = 0; from < offsets.size(); from += COMMITTED_AT_ONCE_MAX) {
-            int to = Math.min(offsets.size(), from + COMMITTED_AT_ONCE_MAX);
-            parts.add(commit(
-                    request.clone().addAllOffsets(offsets.subList(from, to)).build(), giveUpNanos, 1));
+        for (List<PartitionCommit> part : splitIntoRequests(offsets)) {
+            parts.add(commit(request.clone().addAllOffsets(part).build(), giveUpNanos, 1));
         }
         return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
                 .thenApply(all -> true);
+    }
+
+    private static List<List<PartitionCommit>> splitIntoRequests(List<PartitionCommit> offsets) {
+        List<List<PartitionCommit>> requests = new ArrayList<>();
+        List<PartitionCommit> current = new ArrayList<>();
+        long bytes = 0;
+        for (PartitionCommit offset : offsets) {
+            bytes += offset.getSerializedSize();
+            if (requests.isEmpty() || current.size() == COMMITTED_AT_ONCE_MAX || bytes > COMMIT_BYTES_MAX) {
+                current = new ArrayList<>();
+                requests.add(current);
+                bytes = offset.getSerializedSize();
+            }
+            current.add(offset);
+        }
+        return requests;
     }
 
     /** A partition without a leader cannot say whether it has the offset: the same again does no harm to the others. */

@@ -196,7 +196,7 @@ final class GroupReading {
         synchronized (handled) {
             Map<TopicPartition, Long> last = uncommitted();
             last.keySet().retainAll(ending);
-            return autoCommit.isZero() || last.isEmpty() ? CompletableFuture.completedFuture(true) : commit(last);
+            return autoCommit.isZero() || last.isEmpty() ? CompletableFuture.completedFuture(true) : commit(OffsetAndMetadata.withoutMetadata(last));
         }
     }
 
@@ -285,7 +285,7 @@ final class GroupReading {
             if (!due.isEmpty()) {
                 committing = true;
                 // Tried once: a partition without a leader must not hold up the next commit of the others.
-                Futures.then(commit(due, false), done -> committing = false, failure -> committing = false);
+                Futures.then(commit(OffsetAndMetadata.withoutMetadata(due), false), done -> committing = false, failure -> committing = false);
             }
         }
     }
@@ -307,12 +307,12 @@ final class GroupReading {
     }
 
     /** Succeeds with true; tries for as long as a call may take. */
-    CompletableFuture<Boolean> commit(Map<TopicPartition, Long> offsets) {
+    CompletableFuture<Boolean> commit(Map<TopicPartition, OffsetAndMetadata> offsets) {
         return commit(offsets, true);
     }
 
     /** One that may go back is made alone: else it might undo a later one, or be undone by an earlier. */
-    private synchronized CompletableFuture<Boolean> commit(Map<TopicPartition, Long> offsets, boolean persists) {
+    private synchronized CompletableFuture<Boolean> commit(Map<TopicPartition, OffsetAndMetadata> offsets, boolean persists) {
         Map<TopicPartition, Object> back = new HashMap<>(sought);
         back.keySet().retainAll(offsets.keySet());
         boolean mayGoBack = !back.isEmpty() || offsets.keySet().stream().anyMatch(shortened::containsKey);
@@ -328,7 +328,7 @@ final class GroupReading {
                     if (thrown == null) {
                         back.forEach(sought::remove);
                         offsets.forEach((partition, offset) ->
-                                shortened.computeIfPresent(partition, (p, from) -> offset > from ? null : from));
+                                shortened.computeIfPresent(partition, (p, from) -> offset.offset() > from ? null : from));
                     }
                 });
         if (mayGoBack) {
@@ -336,7 +336,7 @@ final class GroupReading {
         }
         begunCommits = CompletableFuture.allOf(begunCommits, done);
         return done.thenApply(all -> {
-            committed.putAll(offsets);
+            offsets.forEach((partition, offset) -> committed.put(partition, offset.offset()));
             return all;
         });
     }
@@ -352,7 +352,7 @@ final class GroupReading {
         return begunCommits;
     }
 
-    CompletableFuture<Map<TopicPartition, Long>> committed(Collection<TopicPartition> which) {
+    CompletableFuture<Map<TopicPartition, OffsetAndMetadata>> committed(Collection<TopicPartition> which) {
         return member.committed(which);
     }
 }

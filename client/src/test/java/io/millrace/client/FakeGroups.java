@@ -251,7 +251,7 @@ final class FakeGroups {
     }
 
     synchronized CommitOffsetsResponse commit(CommitOffsetsRequest request) {
-        if (request.getOffsetsCount() > 10_000) {
+        if (request.getOffsetsCount() > 10_000 || request.getSerializedSize() > 1 << 20) {
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, null, Map.of());
         }
         Member member = members.get(request.getMemberId());

@@ -132,7 +132,7 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 10, records, first);
         first.commitSync(records.get(6));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@7");
-        assertThat(first.committed(partitions("orders", 0))).isEqualTo(Map.of(new TopicPartition("orders", 0), 7L));
+        assertThat(first.committed(partitions("orders", 0))).isEqualTo(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(7)));
         assertThat(first.committed(Set.of())).isEmpty();
         first.close();
         assertThat(cluster.groups().members()).isZero();
@@ -142,12 +142,12 @@ class GroupConsumerTest {
         second.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 3, records, second);
         assertThat(records.get(0).offset()).isEqualTo(7);
-        CompletableFuture<Map<TopicPartition, Long>> done = new CompletableFuture<>();
+        CompletableFuture<Map<TopicPartition, OffsetAndMetadata>> done = new CompletableFuture<>();
         second.commitAsync((offsets, failure) -> {
             assertThat(failure).isNull();
             done.complete(offsets);
         });
-        assertThat(done.join()).containsExactly(Map.entry(new TopicPartition("orders", 0), 10L));
+        assertThat(done.join()).containsExactly(Map.entry(new TopicPartition("orders", 0), new OffsetAndMetadata(10)));
     }
 
     @Test
@@ -165,7 +165,7 @@ class GroupConsumerTest {
         pollUntil(() -> !again.isEmpty(), again, consumer);
         consumer.commitSync(again.get(0));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@3");
-        consumer.commitSync(Map.of(partition, 1L));
+        consumer.commitSync(Map.of(partition, new OffsetAndMetadata(1)));
         assertThat(cluster.groups().committed()).as("one that was overtaken").containsExactly("orders-0@3");
     }
 
@@ -236,11 +236,11 @@ class GroupConsumerTest {
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(Integer.MAX_VALUE);
         List<Boolean> done = new CopyOnWriteArrayList<>();
-        consumer.commitAsync(Map.of(partition, 3L), (offsets, failure) -> {
+        consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(3)), (offsets, failure) -> {
             done.add(failure == null);
             cluster.groups().loseLeaders(0);
         });
-        consumer.commitAsync(Map.of(partition, 4L), (offsets, failure) -> done.add(failure == null));
+        consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(4)), (offsets, failure) -> done.add(failure == null));
         pollUntil(() -> done.size() == 2, new ArrayList<>(), consumer);
         assertThat(done).containsExactly(false, true);
         assertThat(cluster.groups().committed()).containsExactly("orders-0@4");
@@ -251,8 +251,8 @@ class GroupConsumerTest {
         TopicPartition partition = new TopicPartition("orders", 0);
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(2);
-        consumer.commitAsync(Map.of(partition, 3L), (offsets, failure) -> {});
-        consumer.commitAsync(Map.of(partition, 4L), (offsets, failure) -> {});
+        consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(3)), (offsets, failure) -> {});
+        consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(4)), (offsets, failure) -> {});
         Thread closing = new Thread(consumer::close);
         closing.start();
         pollUntil(() -> !closing.isAlive(), new ArrayList<>());
@@ -398,9 +398,9 @@ class GroupConsumerTest {
         consumer.seek(second, 5);
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 10, records, consumer);
-        consumer.commitSync(Map.of(first, 6L));
+        consumer.commitSync(Map.of(first, new OffsetAndMetadata(6)));
         consumer.assign(List.of(second));
-        consumer(MANUAL).commitSync(Map.of(first, 9L)); // somebody else goes on with it
+        consumer(MANUAL).commitSync(Map.of(first, new OffsetAndMetadata(9))); // somebody else goes on with it
         consumer.seek(second, 0);
         pollUntil(() -> records.size() == 20, records, consumer);
         consumer.commitSync();
@@ -411,7 +411,7 @@ class GroupConsumerTest {
     void whoIsInterruptedLeavesAllTheSame() throws InterruptedException {
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(Integer.MAX_VALUE);
-        consumer.commitAsync(Map.of(new TopicPartition("orders", 0), 3L), (offsets, failure) -> {});
+        consumer.commitAsync(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3)), (offsets, failure) -> {});
         Thread closing = new Thread(() -> {
             Thread.currentThread().interrupt();
             consumer.close();
@@ -512,10 +512,19 @@ class GroupConsumerTest {
     /** One request with all of them would be refused. */
     @Test
     void moreIsCommittedThanOneRequestMayHave() {
-        Map<TopicPartition, Long> offsets = new HashMap<>();
-        IntStream.range(0, 10_001).forEach(i -> offsets.put(new TopicPartition("orders", i), 1L));
+        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+        IntStream.range(0, 10_001).forEach(i -> offsets.put(new TopicPartition("orders", i), new OffsetAndMetadata(1)));
         consumer(MANUAL).commitSync(offsets);
         assertThat(cluster.groups().committed()).hasSize(10_001);
+    }
+
+    @Test
+    void aCommitWithMuchMetadataIsSplitIntoSeveralRequests() {
+        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+        OffsetAndMetadata offset = new OffsetAndMetadata(1, "m".repeat(4_096));
+        IntStream.range(0, 300).forEach(i -> offsets.put(new TopicPartition("orders", i), offset));
+        consumer(MANUAL).commitSync(offsets);
+        assertThat(cluster.groups().committed()).hasSize(300);
     }
 
     /** Else the session could be over before the answer. */
@@ -679,7 +688,7 @@ class GroupConsumerTest {
         cluster.groups().expireAll();
         pollUntil(() -> cluster.groups().members() == 1, new ArrayList<>());
 
-        assertThatThrownBy(() -> frozen.commitSync(Map.of(new TopicPartition("orders", 0), 3L)))
+        assertThatThrownBy(() -> frozen.commitSync(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3))))
                 .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
                         .isEqualTo(FailureReason.UNKNOWN_MEMBER));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
@@ -906,7 +915,7 @@ class GroupConsumerTest {
         TopicPartition moved = second.assignment().iterator().next();
         pollUntil(() -> records.size() == 20, records, first, second);
         groups.holdOffsets(request -> request.getMemberId().equals(members.get(0)));
-        second.commitSync(Map.of(moved, 7L));
+        second.commitSync(Map.of(moved, new OffsetAndMetadata(7)));
         second.close();
         pollUntil(() -> groups.held().size() == 2, records, first);
 

@@ -5,12 +5,15 @@ import io.millrace.client.ConsumerRecord;
 import io.millrace.client.ConsumerSettings;
 import io.millrace.client.GroupSettings;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.OffsetAndMetadata;
 import io.millrace.client.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
@@ -49,7 +52,7 @@ public final class ManualCommitSample {
             CompletableFuture<Long> committed = new CompletableFuture<>();
             consumer.commitAsync((offsets, failure) -> {
                 if (failure == null) {
-                    committed.complete(offsets.get(PARTITION));
+                    committed.complete(Objects.requireNonNull(offsets.get(PARTITION)).offset());
                 } else {
                     committed.completeExceptionally(failure);
                 }
@@ -57,9 +60,14 @@ public final class ManualCommitSample {
             System.out.println("committed: " + committed.join());
             consumer.commitSync(); // the same, waiting; harmless
             Sample.require(
-                    Long.valueOf(next + 6)
-                            .equals(consumer.committed(Set.of(PARTITION)).get(PARTITION)),
+                    consumer.committed(Set.of(PARTITION)).equals(Map.of(PARTITION, new OffsetAndMetadata(next + 6))),
                     "everything is committed");
+
+            // Metadata is stored with the offset, for example to find the application's matching checkpoint.
+            Map<TopicPartition, OffsetAndMetadata> checkpoint =
+                    Map.of(PARTITION, new OffsetAndMetadata(next + 6, "checkpoint-17"));
+            consumer.commitSync(checkpoint);
+            Sample.require(consumer.committed(Set.of(PARTITION)).equals(checkpoint), "the metadata is returned");
         }
     }
 

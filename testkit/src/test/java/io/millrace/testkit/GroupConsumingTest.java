@@ -7,6 +7,7 @@ import io.millrace.client.Consumer;
 import io.millrace.client.ConsumerSettings;
 import io.millrace.client.GroupSettings;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.OffsetAndMetadata;
 import io.millrace.client.Producer;
 import io.millrace.client.ProducerRecord;
 import io.millrace.client.WorkerSettings;
@@ -138,7 +139,7 @@ class GroupConsumingTest {
             try (Consumer look = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("workers"))) {
                 assertThat(look.committed(look.partitionsOf(TOPIC)).values())
                         .hasSize(PARTITIONS)
-                        .containsOnly((long) each);
+                        .containsOnly(new OffsetAndMetadata(each));
             }
         }
     }

@@ -6,6 +6,7 @@ import io.millrace.client.ConsumerSettings;
 import io.millrace.client.GroupSettings;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.MillraceException;
+import io.millrace.client.OffsetAndMetadata;
 import io.millrace.client.RebalanceListener;
 import io.millrace.client.WorkerSettings;
 import io.millrace.cluster.chaos.GroupAudit.Event;
@@ -39,7 +40,7 @@ final class GroupMemberMain {
     private static final long COMMIT_MILLIS = 1_500;
 
     private final OutputStream log;
-    private final Map<TopicPartition, Long> next = new ConcurrentHashMap<>();
+    private final Map<TopicPartition, OffsetAndMetadata> next = new ConcurrentHashMap<>();
 
     private GroupMemberMain(OutputStream log) {
         this.log = log;
@@ -89,13 +90,13 @@ final class GroupMemberMain {
         int partition = record.partition().partition();
         write(new Event(
                 Kind.HANDLED, System.nanoTime(), partition, record.offset(), Sent.numberOf(partition, record.value())));
-        next.put(record.partition(), record.offset() + 1);
+        next.put(record.partition(), new OffsetAndMetadata(record.offset() + 1));
     }
 
-    private void committed(Map<TopicPartition, Long> offsets) {
+    private void committed(Map<TopicPartition, OffsetAndMetadata> offsets) {
         long now = System.nanoTime();
         offsets.forEach((partition, offset) ->
-                write(new Event(Kind.COMMITTED, now, partition.partition(), offset, Event.NONE)));
+                write(new Event(Kind.COMMITTED, now, partition.partition(), offset.offset(), Event.NONE)));
     }
 
     private void write(Event event) {
@@ -122,7 +123,7 @@ final class GroupMemberMain {
 
         @Override
         public void onRevoked(Set<TopicPartition> partitions) {
-            Map<TopicPartition, Long> handled = new HashMap<>(next);
+            Map<TopicPartition, OffsetAndMetadata> handled = new HashMap<>(next);
             handled.keySet().retainAll(partitions);
             try {
                 consumer.commitSync(handled);
