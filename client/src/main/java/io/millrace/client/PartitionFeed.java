@@ -303,7 +303,7 @@ final class PartitionFeed {
 
     private void fetch(long asked, long offset, int bytesMax) {
         FetchOptions options =
-                new FetchOptions(bytesMax, 1, settings.fetchWaitMax()).withAnyReplica(settings.anyReplica());
+                new FetchOptions(bytesMax, Math.min(settings.fetchBytesMin(), bytesMax), settings.fetchWaitMax()).withAnyReplica(settings.anyReplica());
         Futures.then(
                 reader.fetchEncoded(offset, options)
                         .thenApply(answer -> new Answer(

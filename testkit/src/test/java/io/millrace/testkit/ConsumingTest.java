@@ -99,6 +99,28 @@ class ConsumingTest {
     }
 
     @Test
+    void aFetchWaitsForTheMinimumSizeOrTheTimeout() {
+        ConsumerSettings settings = ConsumerSettings.DEFAULT.withFetchBytesMin(10_000);
+        try (EmbeddedCluster cluster = EmbeddedCluster.start();
+                MillraceClient client = cluster.client();
+                Producer producer = client.newProducer();
+                Consumer longWait = client.newConsumer(settings.withFetchWaitMax(PATIENCE));
+                Consumer shortWait = client.newConsumer(settings.withFetchWaitMax(Duration.ofMillis(200)))) {
+            client.admin().createTopic("orders", 1, Admin.REPLICATION_FACTOR_DEFAULT);
+            producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("small")));
+            longWait.assign(longWait.partitionsOf("orders"));
+            shortWait.assign(shortWait.partitionsOf("orders"));
+
+            assertThat(longWait.poll(Duration.ZERO)).isEmpty(); // starts fetching
+            assertThat(shortWait.poll(PATIENCE)).hasSize(1);
+            assertThat(longWait.poll(Duration.ZERO)).isEmpty();
+
+            producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("x".repeat(10_000))));
+            assertThat(longWait.poll(PATIENCE.dividedBy(2))).hasSize(2);
+        }
+    }
+
+    @Test
     void readingBeginsAtATimeInSegmentsLongClosed() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(1, Map.of("millrace.segment-size", "64 KiB"));
                 MillraceClient client = cluster.client();
