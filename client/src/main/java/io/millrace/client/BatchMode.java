@@ -1,15 +1,16 @@
 package io.millrace.client;
 
-/** What {@link Producer#sendBatch(java.util.List, BatchMode)} does with valid records when another record is invalid. */
+/** The choice of what happens to the valid records of a batch that also has an invalid one. */
 public enum BatchMode {
     /**
      * All records are written, in order and with no other record between them, or none is.
      *
-     * <p>The records must belong to one partition; otherwise all fail with {@link FailureReason#INVALID_REQUEST}. A record
-     * with neither key nor partition goes where the others go, unless the producer has a {@link PartitionChooser}.
+     * <p>The records must belong to one partition; otherwise all fail with {@link FailureReason#INVALID_REQUEST}. A
+     * record with neither key nor partition goes where the others go, unless the producer has a
+     * {@link PartitionChooser}.
      *
-     * <p>The records travel in one request, regardless of {@link ProducerSettings#batchBytesMax}. If together they exceed
-     * {@link ProducerSettings#bufferBytesMax} or the broker's {@code max-request-size}, all fail with
+     * <p>The records travel in one request, regardless of {@link ProducerSettings#batchBytesMax}. If together they
+     * exceed {@link ProducerSettings#bufferBytesMax} or the broker's {@code max-request-size}, all fail with
      * {@link FailureReason#MESSAGE_TOO_LARGE}.
      *
      * <p>If the broker rejects a record, the first such record fails with the broker's error and all others with

@@ -576,9 +576,9 @@ public final class Consumer implements AutoCloseable {
     }
 
     /**
-     * Commits, for each partition, the offset of the next record to handle and its metadata. An offset below the committed
-     * one takes effect only after a {@link #seek}; otherwise it is treated as a delayed commit and succeeds without
-     * effect. Blocks and throws like {@link #commitSync()}.
+     * Commits, for each partition, the offset of the next record to handle and its metadata. An offset below the
+     * committed one takes effect only after a {@link #seek}; otherwise it is treated as a delayed commit and succeeds
+     * without effect. Blocks and throws like {@link #commitSync()}.
      */
     public void commitSync(Map<TopicPartition, OffsetAndMetadata> offsets) {
         Futures.await(requireGroup().commit(Map.copyOf(offsets)));
@@ -596,7 +596,8 @@ public final class Consumer implements AutoCloseable {
             if (isByHandler && !handled.isAwaited(record)) {
                 return; // the application has gone elsewhere since, or does not read the partition any more
             }
-            committed = requireGroup().commit(Map.of(record.partition(), new OffsetAndMetadata(handled.through(record))));
+            committed =
+                    requireGroup().commit(Map.of(record.partition(), new OffsetAndMetadata(handled.through(record))));
         }
         Futures.await(committed);
     }

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param prefetchBytesMax what may wait of each partition until it is polled, in bytes as they were written; one answer fits in
  *     any case
  * @param bufferBytesMax the same of all partitions together. Each has an equal share, so that none waits for another, and one batch in any case
- * @param fetchWaitMax how long a broker waits for {@code fetchBytesMin} bytes before it returns what it has; at most 60 s
+ * @param fetchWaitMax how long a broker waits for {@code fetchBytesMin} bytes before it responds; at most 60 s
  * @param pollRecordsMax in one {@link Consumer#poll}
  * @param reset where to begin without a position
  * @param anyReplica whether replicas that do not lead may be read: those in the client's rack if there are any. They take load off the
@@ -32,7 +32,10 @@ public record ConsumerSettings(
         @Nullable GroupSettings group) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
-    /** 1 byte to 1 MiB per response, 4 MiB waiting for each partition and 64 MiB for all, 5 s to wait, 1,000 records a poll, from the earliest, of leaders. */
+    /**
+     * 1 byte to 1 MiB per response, 4 MiB buffered per partition and 64 MiB in total, a fetch wait of 5 s and 1,000
+     * records per poll. Reads from leaders and starts at the earliest offset.
+     */
     public static final ConsumerSettings DEFAULT = new ConsumerSettings(
             1, 1 << 20, 4 << 20, 64 << 20, Duration.ofSeconds(5), 1_000, ResetPolicy.EARLIEST, false, null);
 

@@ -543,7 +543,8 @@ final class GroupMember {
                     Map<TopicPartition, OffsetAndMetadata> found = new HashMap<>();
                     answer.getOffsetsList()
                             .forEach(each -> found.put(
-                                    new TopicPartition(each.getTopic(), each.getPartition()), new OffsetAndMetadata(each.getOffset(), each.getMetadata())));
+                                    new TopicPartition(each.getTopic(), each.getPartition()),
+                                    new OffsetAndMetadata(each.getOffset(), each.getMetadata())));
                     return found;
                 });
     }

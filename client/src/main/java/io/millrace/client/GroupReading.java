@@ -196,7 +196,9 @@ final class GroupReading {
         synchronized (handled) {
             Map<TopicPartition, Long> last = uncommitted();
             last.keySet().retainAll(ending);
-            return autoCommit.isZero() || last.isEmpty() ? CompletableFuture.completedFuture(true) : commit(OffsetAndMetadata.withoutMetadata(last));
+            return autoCommit.isZero() || last.isEmpty()
+                    ? CompletableFuture.completedFuture(true)
+                    : commit(OffsetAndMetadata.withoutMetadata(last));
         }
     }
 
@@ -285,7 +287,10 @@ final class GroupReading {
             if (!due.isEmpty()) {
                 committing = true;
                 // Tried once: a partition without a leader must not hold up the next commit of the others.
-                Futures.then(commit(OffsetAndMetadata.withoutMetadata(due), false), done -> committing = false, failure -> committing = false);
+                Futures.then(
+                        commit(OffsetAndMetadata.withoutMetadata(due), false),
+                        done -> committing = false,
+                        failure -> committing = false);
             }
         }
     }
@@ -312,7 +317,8 @@ final class GroupReading {
     }
 
     /** One that may go back is made alone: else it might undo a later one, or be undone by an earlier. */
-    private synchronized CompletableFuture<Boolean> commit(Map<TopicPartition, OffsetAndMetadata> offsets, boolean persists) {
+    private synchronized CompletableFuture<Boolean> commit(
+            Map<TopicPartition, OffsetAndMetadata> offsets, boolean persists) {
         Map<TopicPartition, Object> back = new HashMap<>(sought);
         back.keySet().retainAll(offsets.keySet());
         boolean mayGoBack = !back.isEmpty() || offsets.keySet().stream().anyMatch(shortened::containsKey);
@@ -327,8 +333,8 @@ final class GroupReading {
                 .whenComplete((committed, thrown) -> {
                     if (thrown == null) {
                         back.forEach(sought::remove);
-                        offsets.forEach((partition, offset) ->
-                                shortened.computeIfPresent(partition, (p, from) -> offset.offset() > from ? null : from));
+                        offsets.forEach((partition, offset) -> shortened.computeIfPresent(
+                                partition, (p, from) -> offset.offset() > from ? null : from));
                     }
                 });
         if (mayGoBack) {

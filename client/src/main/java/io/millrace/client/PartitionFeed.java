@@ -302,8 +302,9 @@ final class PartitionFeed {
     }
 
     private void fetch(long asked, long offset, int bytesMax) {
-        FetchOptions options =
-                new FetchOptions(bytesMax, Math.min(settings.fetchBytesMin(), bytesMax), settings.fetchWaitMax()).withAnyReplica(settings.anyReplica());
+        FetchOptions options = new FetchOptions(
+                        bytesMax, Math.min(settings.fetchBytesMin(), bytesMax), settings.fetchWaitMax())
+                .withAnyReplica(settings.anyReplica());
         Futures.then(
                 reader.fetchEncoded(offset, options)
                         .thenApply(answer -> new Answer(

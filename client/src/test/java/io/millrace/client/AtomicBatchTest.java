@@ -119,7 +119,9 @@ class AtomicBatchTest {
     }
 
     private static List<ProducerRecord> kilobytes(int count) {
-        return IntStream.range(0, count).mapToObj(i -> record("x".repeat(1_000))).toList();
+        return IntStream.range(0, count)
+                .mapToObj(i -> record("x".repeat(1_000)))
+                .toList();
     }
 
     private static List<RecordPosition> positions(CompletableFuture<List<SendResult>> results) {

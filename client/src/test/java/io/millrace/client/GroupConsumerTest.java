@@ -132,7 +132,8 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 10, records, first);
         first.commitSync(records.get(6));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@7");
-        assertThat(first.committed(partitions("orders", 0))).isEqualTo(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(7)));
+        assertThat(first.committed(partitions("orders", 0)))
+                .isEqualTo(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(7)));
         assertThat(first.committed(Set.of())).isEmpty();
         first.close();
         assertThat(cluster.groups().members()).isZero();
@@ -240,7 +241,8 @@ class GroupConsumerTest {
             done.add(failure == null);
             cluster.groups().loseLeaders(0);
         });
-        consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(4)), (offsets, failure) -> done.add(failure == null));
+        consumer.commitAsync(
+                Map.of(partition, new OffsetAndMetadata(4)), (offsets, failure) -> done.add(failure == null));
         pollUntil(() -> done.size() == 2, new ArrayList<>(), consumer);
         assertThat(done).containsExactly(false, true);
         assertThat(cluster.groups().committed()).containsExactly("orders-0@4");
@@ -411,7 +413,8 @@ class GroupConsumerTest {
     void whoIsInterruptedLeavesAllTheSame() throws InterruptedException {
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(Integer.MAX_VALUE);
-        consumer.commitAsync(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3)), (offsets, failure) -> {});
+        consumer.commitAsync(
+                Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3)), (offsets, failure) -> {});
         Thread closing = new Thread(() -> {
             Thread.currentThread().interrupt();
             consumer.close();

@@ -43,7 +43,8 @@ class ProducerApiTest {
         records.set(7, value("x".repeat(5_000)).toPartition(1));
         records.set(8, value("nowhere").toPartition(9));
         long now = fixture.timers.currentTimeMillis();
-        List<SendResult> results = fixture.client.newProducer().sendBatch(records).join();
+        List<SendResult> results =
+                fixture.client.newProducer().sendBatch(records).join();
 
         assertThat(results).hasSize(20);
         assertThat(((SendResult.Failed) results.get(7)).failure().reason()).isEqualTo(FailureReason.MESSAGE_TOO_LARGE);

@@ -699,7 +699,8 @@ class ProducerTest {
 
     @Test
     void aBadTopicNameIsRefusedWithoutAsking() {
-        assertThat(failureOf(fixture.client.newProducer().send(value("a/b", "x"))).reason())
+        assertThat(failureOf(fixture.client.newProducer().send(value("a/b", "x")))
+                        .reason())
                 .isEqualTo(FailureReason.INVALID_TOPIC_NAME);
         assertThat(cluster.metadataLog()).isEmpty();
     }
@@ -758,7 +759,8 @@ class ProducerTest {
     void anAddressThatCannotBeOneFailsWhatIsSentThere() {
         try (MillraceClient client =
                 MillraceClient.builder().bootstrap("broker_1:9092").build()) {
-            Producer producer = client.newProducer(ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofMillis(200)));
+            Producer producer =
+                    client.newProducer(ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofMillis(200)));
             CompletableFuture<RecordPosition> sent =
                     producer.send(value("orders", "x").toPartition(0));
             assertThat(failureOf(sent).reason()).isEqualTo(FailureReason.CONNECTION_FAILED);

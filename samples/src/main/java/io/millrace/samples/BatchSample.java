@@ -52,7 +52,8 @@ public final class BatchSample {
             if (!(results.get(i) instanceof SendResult.Failed failed)) {
                 written++;
             } else if (failed.failure().reason() != FailureReason.BATCH_ABORTED) {
-                System.out.println(mode + ": record " + i + " failed with " + failed.failure().reason());
+                System.out.println(mode + ": record " + i + " failed with "
+                        + failed.failure().reason());
                 Sample.require(i == TOO_LARGE, "only the large record is invalid");
             }
         }

@@ -52,7 +52,8 @@ public final class ManualCommitSample {
             CompletableFuture<Long> committed = new CompletableFuture<>();
             consumer.commitAsync((offsets, failure) -> {
                 if (failure == null) {
-                    committed.complete(Objects.requireNonNull(offsets.get(PARTITION)).offset());
+                    committed.complete(
+                            Objects.requireNonNull(offsets.get(PARTITION)).offset());
                 } else {
                     committed.completeExceptionally(failure);
                 }

@@ -92,7 +92,8 @@ class EmbeddedClusterTest {
                             .hasMessageContaining("message.timestamp.after.max.ms"));
             assertThat(client.reader("orders", 0).offsets().join().latest()).isEqualTo(3);
 
-            assertThat(producer.sendBatch(List.of(now, inMicros, now), BatchMode.ATOMIC).join())
+            assertThat(producer.sendBatch(List.of(now, inMicros, now), BatchMode.ATOMIC)
+                            .join())
                     .extracting(result -> ((SendResult.Failed) result).failure().reason())
                     .containsExactly(
                             FailureReason.BATCH_ABORTED, FailureReason.INVALID_REQUEST, FailureReason.BATCH_ABORTED);

@@ -44,7 +44,8 @@ class GroupOfConsumersTest {
 
         @Override
         public void run() {
-            try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("readers")))) {
+            try (Consumer consumer =
+                    client.newConsumer(ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("readers")))) {
                 consumer.subscribe(List.of(TOPIC));
                 while (!stopped) {
                     for (ConsumerRecord record : consumer.poll(Duration.ofMillis(100))) {

@@ -173,7 +173,8 @@ final class ProduceIntake {
                 request,
                 messages,
                 builder.sizeInBytes(),
-                () -> builder.build(settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression()));
+                () -> builder.build(
+                        settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression()));
     }
 
     /** Of this topic: what its settings demand, but never more than this broker takes. */

@@ -99,7 +99,7 @@ class LiveSettingsTest {
         assertThat(ConfiguredValue.allOf(started.akka()).stream()
                         .filter(ConfiguredValue::isLive)
                         .map(ConfiguredValue::key))
-                .hasSize(20)
+                .hasSize(24)
                 .contains("millrace.follower-read")
                 .doesNotContain("millrace.broker-id");
     }

@@ -8,16 +8,16 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * A broker's defaults for new topics. They are copied into a topic's own settings once, when it is created. All replicas
- * therefore use the same values, and a later change of a broker's configuration does not affect the topic.
+ * A broker's defaults for new topics. They are copied into a topic's own settings once, when it is created. All
+ * replicas therefore use the same values, and a later change of a broker's configuration does not affect the topic.
  *
  * @param flushIntervalMillis 0 to fsync before each acknowledgement, otherwise the time between fsyncs
  * @param deduplication whether records are deduplicated by content, within the default window
  */
 public record TopicDefaults(long flushIntervalMillis, PlainRecordCompression compression, boolean deduplication) {
     /**
-     * Returns the requested settings plus the defaults that they do not override. Invalid settings are passed through, for
-     * the controller to reject.
+     * Returns the requested settings plus the defaults that they do not override. Invalid settings are passed through,
+     * for the controller to reject.
      */
     public Map<String, String> applyTo(Map<String, String> requested) {
         Map<String, String> settings = new TreeMap<>(requested);
