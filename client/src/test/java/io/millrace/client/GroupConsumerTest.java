@@ -45,7 +45,7 @@ class GroupConsumerTest {
     }
 
     private Consumer consumer(GroupSettings group) {
-        return fixture.client.consumer(ConsumerSettings.DEFAULT.withGroup(group));
+        return fixture.client.newConsumer(ConsumerSettings.DEFAULT.withGroup(group));
     }
 
     private RebalanceListener listener(String name) {
@@ -72,7 +72,7 @@ class GroupConsumerTest {
     }
 
     private void produce(String topic, int partitions, int records) {
-        try (Producer producer = fixture.client.producer()) {
+        try (Producer producer = fixture.client.newProducer()) {
             IntStream.range(0, records).forEach(i -> {
                 var unused = producer.send(
                         ProducerRecord.of(topic, null, Bytes.utf8("v" + i)).toPartition(i % partitions));
@@ -132,7 +132,8 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 10, records, first);
         first.commitSync(records.get(6));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@7");
-        assertThat(first.committed(partitions("orders", 0))).isEqualTo(Map.of(new TopicPartition("orders", 0), 7L));
+        assertThat(first.committed(partitions("orders", 0)))
+                .isEqualTo(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(7)));
         assertThat(first.committed(Set.of())).isEmpty();
         first.close();
         assertThat(cluster.groups().members()).isZero();
@@ -142,12 +143,12 @@ class GroupConsumerTest {
         second.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 3, records, second);
         assertThat(records.get(0).offset()).isEqualTo(7);
-        CompletableFuture<Map<TopicPartition, Long>> done = new CompletableFuture<>();
+        CompletableFuture<Map<TopicPartition, OffsetAndMetadata>> done = new CompletableFuture<>();
         second.commitAsync((offsets, failure) -> {
             assertThat(failure).isNull();
             done.complete(offsets);
         });
-        assertThat(done.join()).containsExactly(Map.entry(new TopicPartition("orders", 0), 10L));
+        assertThat(done.join()).containsExactly(Map.entry(new TopicPartition("orders", 0), new OffsetAndMetadata(10)));
     }
 
     @Test
@@ -165,7 +166,7 @@ class GroupConsumerTest {
         pollUntil(() -> !again.isEmpty(), again, consumer);
         consumer.commitSync(again.get(0));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@3");
-        consumer.commitSync(Map.of(partition, 1L));
+        consumer.commitSync(Map.of(partition, new OffsetAndMetadata(1)));
         assertThat(cluster.groups().committed()).as("one that was overtaken").containsExactly("orders-0@3");
     }
 
@@ -175,7 +176,7 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 6);
         produce("orders", 1, 4);
-        Consumer consumer = fixture.client.consumer(
+        Consumer consumer = fixture.client.newConsumer(
                 ConsumerSettings.DEFAULT.withGroup(MANUAL).withReset(ResetPolicy.LATEST));
         consumer.assign(partitions("orders", 0));
         consumer.seek(new TopicPartition("orders", 0), 0);
@@ -236,11 +237,12 @@ class GroupConsumerTest {
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(Integer.MAX_VALUE);
         List<Boolean> done = new CopyOnWriteArrayList<>();
-        consumer.commitAsync(Map.of(partition, 3L), (offsets, failure) -> {
+        consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(3)), (offsets, failure) -> {
             done.add(failure == null);
             cluster.groups().loseLeaders(0);
         });
-        consumer.commitAsync(Map.of(partition, 4L), (offsets, failure) -> done.add(failure == null));
+        consumer.commitAsync(
+                Map.of(partition, new OffsetAndMetadata(4)), (offsets, failure) -> done.add(failure == null));
         pollUntil(() -> done.size() == 2, new ArrayList<>(), consumer);
         assertThat(done).containsExactly(false, true);
         assertThat(cluster.groups().committed()).containsExactly("orders-0@4");
@@ -251,8 +253,8 @@ class GroupConsumerTest {
         TopicPartition partition = new TopicPartition("orders", 0);
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(2);
-        consumer.commitAsync(Map.of(partition, 3L), (offsets, failure) -> {});
-        consumer.commitAsync(Map.of(partition, 4L), (offsets, failure) -> {});
+        consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(3)), (offsets, failure) -> {});
+        consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(4)), (offsets, failure) -> {});
         Thread closing = new Thread(consumer::close);
         closing.start();
         pollUntil(() -> !closing.isAlive(), new ArrayList<>());
@@ -267,6 +269,7 @@ class GroupConsumerTest {
         pollUntil(() -> !consumer.assignment().isEmpty(), new ArrayList<>(), consumer);
         assertThatThrownBy(consumer::close).hasMessage("of the application");
         assertThat(cluster.groups().members()).isZero();
+        assertThat(fixture.client.openConsumers()).isZero();
     }
 
     @Test
@@ -315,7 +318,7 @@ class GroupConsumerTest {
 
     private Polled pollTen(GroupSettings group) {
         cluster.createTopic("orders", 1);
-        try (Producer producer = fixture.client.producer()) {
+        try (Producer producer = fixture.client.newProducer()) {
             producer.sendBatch(Collections.nCopies(10, ProducerRecord.of("orders", null, Bytes.utf8("v"))))
                     .join();
         }
@@ -397,9 +400,9 @@ class GroupConsumerTest {
         consumer.seek(second, 5);
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 10, records, consumer);
-        consumer.commitSync(Map.of(first, 6L));
+        consumer.commitSync(Map.of(first, new OffsetAndMetadata(6)));
         consumer.assign(List.of(second));
-        consumer(MANUAL).commitSync(Map.of(first, 9L)); // somebody else goes on with it
+        consumer(MANUAL).commitSync(Map.of(first, new OffsetAndMetadata(9))); // somebody else goes on with it
         consumer.seek(second, 0);
         pollUntil(() -> records.size() == 20, records, consumer);
         consumer.commitSync();
@@ -410,7 +413,8 @@ class GroupConsumerTest {
     void whoIsInterruptedLeavesAllTheSame() throws InterruptedException {
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(Integer.MAX_VALUE);
-        consumer.commitAsync(Map.of(new TopicPartition("orders", 0), 3L), (offsets, failure) -> {});
+        consumer.commitAsync(
+                Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3)), (offsets, failure) -> {});
         Thread closing = new Thread(() -> {
             Thread.currentThread().interrupt();
             consumer.close();
@@ -511,10 +515,19 @@ class GroupConsumerTest {
     /** One request with all of them would be refused. */
     @Test
     void moreIsCommittedThanOneRequestMayHave() {
-        Map<TopicPartition, Long> offsets = new HashMap<>();
-        IntStream.range(0, 10_001).forEach(i -> offsets.put(new TopicPartition("orders", i), 1L));
+        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+        IntStream.range(0, 10_001).forEach(i -> offsets.put(new TopicPartition("orders", i), new OffsetAndMetadata(1)));
         consumer(MANUAL).commitSync(offsets);
         assertThat(cluster.groups().committed()).hasSize(10_001);
+    }
+
+    @Test
+    void aCommitWithMuchMetadataIsSplitIntoSeveralRequests() {
+        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+        OffsetAndMetadata offset = new OffsetAndMetadata(1, "m".repeat(4_096));
+        IntStream.range(0, 300).forEach(i -> offsets.put(new TopicPartition("orders", i), offset));
+        consumer(MANUAL).commitSync(offsets);
+        assertThat(cluster.groups().committed()).hasSize(300);
     }
 
     /** Else the session could be over before the answer. */
@@ -523,7 +536,7 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 1);
         cluster.groups().setHeartbeatMillis(50);
         try (MillraceClient impatient = fixture.client(Duration.ofMillis(100));
-                Consumer consumer = impatient.consumer(ConsumerSettings.DEFAULT.withGroup(MANUAL))) {
+                Consumer consumer = impatient.newConsumer(ConsumerSettings.DEFAULT.withGroup(MANUAL))) {
             consumer.subscribe(List.of("orders"));
             cluster.groups().swallowOne();
             pollUntil(() -> cluster.groups().waitsMillisFromTheSwallowed().size() > 1, new ArrayList<>(), consumer);
@@ -678,7 +691,7 @@ class GroupConsumerTest {
         cluster.groups().expireAll();
         pollUntil(() -> cluster.groups().members() == 1, new ArrayList<>());
 
-        assertThatThrownBy(() -> frozen.commitSync(Map.of(new TopicPartition("orders", 0), 3L)))
+        assertThatThrownBy(() -> frozen.commitSync(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3))))
                 .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
                         .isEqualTo(FailureReason.UNKNOWN_MEMBER));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
@@ -701,7 +714,7 @@ class GroupConsumerTest {
     void whoHasHadNoAnswerForASessionHandsOutNothingUntilItHasOne() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 2);
-        Consumer consumer = fixture.client.consumer(
+        Consumer consumer = fixture.client.newConsumer(
                 ConsumerSettings.DEFAULT.withGroup(MANUAL).withPollRecordsMax(1));
         consumer.subscribe(List.of("orders"));
         List<ConsumerRecord> records = new ArrayList<>();
@@ -860,7 +873,7 @@ class GroupConsumerTest {
     void whereWorkersBeginIsCommittedAlsoIfNothingComes() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 3);
-        Consumer consumer = fixture.client.consumer(
+        Consumer consumer = fixture.client.newConsumer(
                 ConsumerSettings.DEFAULT.withGroup(MANUAL).withReset(ResetPolicy.LATEST));
         consumer.subscribe(List.of("orders"));
         CompletableFuture<Void> running = CompletableFuture.runAsync(() -> consumer.forEach(record -> {}));
@@ -905,7 +918,7 @@ class GroupConsumerTest {
         TopicPartition moved = second.assignment().iterator().next();
         pollUntil(() -> records.size() == 20, records, first, second);
         groups.holdOffsets(request -> request.getMemberId().equals(members.get(0)));
-        second.commitSync(Map.of(moved, 7L));
+        second.commitSync(Map.of(moved, new OffsetAndMetadata(7)));
         second.close();
         pollUntil(() -> groups.held().size() == 2, records, first);
 
@@ -959,7 +972,7 @@ class GroupConsumerTest {
     @Test
     void whatMakesNoSenseIsRefused() {
         cluster.createTopic("orders", 1);
-        Consumer alone = fixture.client.consumer();
+        Consumer alone = fixture.client.newConsumer();
         assertThatThrownBy(() -> alone.subscribe(List.of("orders"))).isInstanceOf(IllegalStateException.class);
         assertThatThrownBy(alone::commitSync).isInstanceOf(IllegalStateException.class);
         Consumer member = consumer(MANUAL);

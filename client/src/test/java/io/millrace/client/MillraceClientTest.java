@@ -87,8 +87,8 @@ class MillraceClientTest {
 
     @Test
     void aProducerThatIsClosedIsForgotten() {
-        Producer first = fixture.client.producer();
-        Producer second = fixture.client.producer();
+        Producer first = fixture.client.newProducer();
+        Producer second = fixture.client.newProducer();
         assertThat(fixture.client.openProducers()).isEqualTo(2);
 
         first.close();
@@ -96,6 +96,37 @@ class MillraceClientTest {
         assertThat(fixture.client.openProducers()).isEqualTo(1);
         assertThat(second.close(Duration.ofSeconds(1))).isTrue();
         assertThat(fixture.client.openProducers()).isZero();
+    }
+
+    @Test
+    @Timeout(60)
+    void aProducerIsReleasedAfterAnInterruptedClose() throws InterruptedException {
+        cluster.createTopic("orders", 1);
+        HeldProduce held = new HeldProduce();
+        cluster.nextProduce(held);
+        Producer producer = fixture.client.newProducer();
+        var sent = producer.send(ProducerRecord.of("orders", Bytes.utf8("v")));
+        held.awaitArrival();
+
+        Thread.currentThread().interrupt();
+        assertThatThrownBy(producer::close).isInstanceOf(MillraceException.class);
+        assertThat(Thread.interrupted()).isTrue();
+        assertThat(fixture.client.openProducers()).as("a record is in flight").isEqualTo(1);
+
+        held.release();
+        sent.join();
+        while (fixture.client.openProducers() > 0) { // the release follows the record's callback
+            assertThat(Thread.interrupted()).as("timed out").isFalse();
+            Thread.onSpinWait();
+        }
+    }
+
+    @Test
+    void aClosedConsumerIsReleased() {
+        Consumer consumer = fixture.client.newConsumer();
+        assertThat(fixture.client.openConsumers()).isEqualTo(1);
+        consumer.close();
+        assertThat(fixture.client.openConsumers()).isZero();
     }
 
     @Test
@@ -164,7 +195,7 @@ class MillraceClientTest {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
-        var sent = fixture.client.producer().send(ProducerRecord.of("orders", Bytes.utf8("v")));
+        var sent = fixture.client.newProducer().send(ProducerRecord.of("orders", Bytes.utf8("v")));
         held.awaitArrival();
         Thread.currentThread().interrupt();
         assertThatThrownBy(fixture.client::close)
@@ -177,7 +208,7 @@ class MillraceClientTest {
     }
 
     private void write(String topic, int count) {
-        Producer producer = fixture.client.producer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(1)));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(1)));
         fixture.timers.hold();
         for (int i = 0; i < count; i++) {
             var unused = producer.send(ProducerRecord.of(topic, Bytes.utf8("v" + i)));

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.client.Admin;
+import io.millrace.client.BatchMode;
+import io.millrace.client.FailureReason;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.Producer;
 import io.millrace.client.ProducerRecord;
@@ -44,7 +46,7 @@ class EmbeddedClusterTest {
     void aTopicThatComparesRecordsByContentHasEachOnceWhoeverLeads() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer()) {
+                Producer producer = client.newProducer()) {
             client.admin()
                     .createTopic(
                             "payments",
@@ -64,7 +66,7 @@ class EmbeddedClusterTest {
                     .orElseThrow();
             cluster.stopBroker(leader);
 
-            try (Producer another = client.producer()) {
+            try (Producer another = client.newProducer()) {
                 List<RecordPosition> again = written(another.sendBatch(records));
                 assertThat(again).allMatch(RecordPosition::duplicate);
                 assertThat(again).extracting(RecordPosition::offset).isEqualTo(offsets(first));
@@ -74,10 +76,10 @@ class EmbeddedClusterTest {
     }
 
     @Test
-    void aRecordFromTheFutureFailsAndTakesNoOtherAlong() {
+    void aRecordFromTheFutureFailsAloneUnlessItsBatchIsAtomic() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = cluster.client();
-                Producer producer = client.producer()) {
+                Producer producer = client.newProducer()) {
             client.admin().createTopic("orders", 1, 1);
             ProducerRecord now = ProducerRecord.of("orders", Bytes.utf8("x"));
             ProducerRecord inMicros = now.withTimestamp(System.currentTimeMillis() * 1_000);
@@ -89,6 +91,14 @@ class EmbeddedClusterTest {
                     .isInstanceOfSatisfying(SendResult.Failed.class, failed -> assertThat(failed.failure())
                             .hasMessageContaining("message.timestamp.after.max.ms"));
             assertThat(client.reader("orders", 0).offsets().join().latest()).isEqualTo(3);
+
+            assertThat(producer.sendBatch(List.of(now, inMicros, now), BatchMode.ATOMIC)
+                            .join())
+                    .extracting(result -> ((SendResult.Failed) result).failure().reason())
+                    .containsExactly(
+                            FailureReason.BATCH_ABORTED, FailureReason.INVALID_REQUEST, FailureReason.BATCH_ABORTED);
+            assertThat(offsets(written(producer.sendBatch(List.of(now, now), BatchMode.ATOMIC))))
+                    .containsExactly(3L, 4L);
         }
     }
 
@@ -123,8 +133,8 @@ class EmbeddedClusterTest {
     }
 
     private static void write(MillraceClient client, String value) {
-        client.producer()
-                .send(ProducerRecord.of("orders", null, Bytes.utf8(value)))
-                .join();
+        try (Producer producer = client.newProducer()) {
+            producer.sendSync(ProducerRecord.of("orders", Bytes.utf8(value)));
+        }
     }
 }

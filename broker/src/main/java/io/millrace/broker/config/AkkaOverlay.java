@@ -56,6 +56,7 @@ final class AkkaOverlay {
                 s.raft(),
                 s.partition(),
                 s.retention(),
+                s.topicDefaults(),
                 s.cleanupInterval(),
                 s.groupOffsetsRetention(),
                 s.leaders(),

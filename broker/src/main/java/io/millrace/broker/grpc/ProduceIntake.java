@@ -12,7 +12,6 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Partitioner;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.protobuf.ByteStrings;
-import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.RecordBatch;
@@ -139,7 +138,8 @@ final class ProduceIntake {
                             .asException();
                 }
                 // Here, since what leads partitions should not have to look into records.
-                hashes = ContentHashes.of(batches, decompressedBytesMax);
+                // max-decompressed-size does not limit a batch that this broker has compressed itself.
+                hashes = ContentHashes.of(batches, Math.max(decompressedBytesMax, requestBytesMax));
             }
             produce = new Request.Produce(batches, messages.recordCount(), hashes);
         }
@@ -173,7 +173,8 @@ final class ProduceIntake {
                 request,
                 messages,
                 builder.sizeInBytes(),
-                () -> builder.build(Compression.NONE, settings.compression()));
+                () -> builder.build(
+                        settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression()));
     }
 
     /** Of this topic: what its settings demand, but never more than this broker takes. */
@@ -277,7 +278,7 @@ final class ProduceIntake {
                     RecordBatch.RecordSizes sizes = batch.validateRecords(decompressedBytesLeft);
                     decompressedBytesLeft -= batch.isCompressed() ? sizes.all() : 0;
                     problem = problemWith(batch, sizes.largest(), settings)
-                            .or(() -> tooFarAhead(batch.maxTimestampMillis(), now, settings));
+                            .or(() -> recordTooFarAhead(batch, now, settings));
                     plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.all() : 0;
                 } catch (CorruptRecordBatchException e) {
                     problem = Optional.of(corrupt(e));
@@ -329,10 +330,24 @@ final class ProduceIntake {
         for (int i = 0; records.next(); i++) {
             Optional<Failure> found = tooLarge(i, (long) RecordBatch.HEADER_SIZE + records.sizeInBytes(), limit);
             if (found.isPresent()) {
-                return found;
+                return Optional.of(new Failure.InvalidRecord(i, found.get()));
             }
         }
         return Optional.empty();
+    }
+
+    private Optional<Failure> recordTooFarAhead(RecordBatch batch, long now, TopicSettings settings) {
+        Optional<Failure> ofBatch = tooFarAhead(batch.maxTimestampMillis(), now, settings);
+        if (ofBatch.isPresent()) {
+            RecordCursor records = batch.cursor(decompressedBytesMax);
+            for (int i = 0; records.next(); i++) {
+                Optional<Failure> found = tooFarAhead(records.timestampMillis(), now, settings);
+                if (found.isPresent()) {
+                    return Optional.of(new Failure.InvalidRecord(i, found.get()));
+                }
+            }
+        }
+        return ofBatch;
     }
 
     private static Optional<Failure> tooLarge(int index, long sizeBytes, int limit) {
