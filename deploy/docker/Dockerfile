@@ -21,4 +21,4 @@ ENV MILLRACE_SKIP_BUILD=1 \
 EXPOSE 9092 9192 2551
 # bin/millrace gives way to the JVM, which gets the signals.
 ENTRYPOINT ["/opt/millrace/bin/millrace"]
-CMD ["broker"]
+CMD ["broker", "start"]

@@ -81,7 +81,7 @@ spec:
             - -c
             - |
               export MILLRACE_BROKER_ID=$((${HOSTNAME##*-} + 1))
-              exec /opt/millrace/bin/millrace broker
+              exec /opt/millrace/bin/millrace broker start
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}

@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
  * line or the configuration is wrong. A broker that the cluster has removed is started again, in this process.
  */
 @Command(
-        name = "millrace broker",
+        name = "millrace broker start",
         description = "Runs one Millrace broker until it is stopped (SIGTERM, Ctrl-C).",
         sortOptions = false,
         footer = {
@@ -35,7 +35,7 @@ import picocli.CommandLine.Option;
             "Settings come from, the last one winning: built-in defaults, FILE, the environment"
                     + " (millrace.cluster.port is MILLRACE_CLUSTER_PORT), -Dkey=value, 'millrace broker config set'.",
             "",
-            "Of brokers that run: millrace broker list, drain, undrain, decommission, config; each has a --help."
+            "'millrace broker --help' lists the commands that manage running brokers."
         })
 public final class Main implements Callable<Integer> {
     static final int EXIT_REFUSED = 1;
@@ -65,7 +65,7 @@ public final class Main implements Callable<Integer> {
 
     private Main() {}
 
-    /** For {@code bin/millrace broker}. */
+    /** For {@code bin/millrace broker start}. */
     public static void main(String[] arguments) {
         int exitCode = run(arguments, System.err);
         // Needed although nothing else runs: a thread that is not a daemon must not keep a broker alive that is none
@@ -82,7 +82,7 @@ public final class Main implements Callable<Integer> {
                             && !unmatched.getUnmatched().isEmpty()
                     ? "'" + unmatched.getUnmatched().get(0) + "' is not an option; a file is named by --config"
                     : thrown.getMessage();
-            errors.println("millrace: " + what + "; see 'millrace broker --help'");
+            errors.println("millrace: " + what + "; see 'millrace broker start --help'");
             return EXIT_CONFIGURATION;
         });
         commandLine.setExecutionExceptionHandler((thrown, command, parsed) -> {

@@ -184,7 +184,7 @@ class BrokerLifeTest {
             assertThat(errors.toString(StandardCharsets.UTF_8).lines())
                     .singleElement()
                     .asString()
-                    .contains("see 'millrace broker --help'");
+                    .contains("see 'millrace broker start --help'");
         }
     }
 

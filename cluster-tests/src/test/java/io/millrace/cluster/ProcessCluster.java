@@ -219,7 +219,7 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     private ProcessBuilder broker(Path config, Path output, String... more) {
-        List<String> arguments = new ArrayList<>(List.of("broker", "--config", config.toString()));
+        List<String> arguments = new ArrayList<>(List.of("broker", "start", "--config", config.toString()));
         arguments.addAll(List.of(more));
         return millrace(arguments.toArray(String[]::new))
                 .redirectErrorStream(true)

@@ -6,37 +6,31 @@ import io.millrace.client.MillraceClient;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
-import picocli.CommandLine.Unmatched;
 
-/** {@code millrace broker …}: to run one, which the launcher does by itself, and to look after those that run. */
+/** {@code millrace broker …}: the commands that start and manage brokers. */
 @Command(
         name = "broker",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description =
-                "Run a broker in the foreground: --config FILE [-Dkey=value]. Or list brokers, and have their replicas"
-                        + " moved to others.")
-final class BrokerCommands implements Runnable {
+        description = "Start, list, configure, drain and decommission brokers.")
+final class BrokerCommands implements Callable<Integer> {
     private static final String MOVES_GO_ON = "interrupted; the moves go on";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
     private CommandSpec spec;
 
-    @SuppressWarnings({"NullAway.Init", "UnusedVariable"}) // Set by picocli, so that it accepts anything.
-    @Unmatched
-    private List<String> arguments;
-
     static CommandLine commandLine(Console console) {
         return new CommandLine(new BrokerCommands())
+                .addSubcommand(new LauncherCommands.StartBroker())
                 .addSubcommand(new ListAll(console))
                 .addSubcommand(new Drain(console))
                 .addSubcommand(new Undrain(console))
@@ -45,8 +39,9 @@ final class BrokerCommands implements Runnable {
     }
 
     @Override
-    public void run() {
-        throw new ParameterException(spec.commandLine(), "'broker' is run by the launcher: bin/millrace broker");
+    public Integer call() {
+        spec.commandLine().usage(spec.commandLine().getErr());
+        return MillraceCli.USAGE;
     }
 
     @Command(

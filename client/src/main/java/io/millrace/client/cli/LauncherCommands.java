@@ -24,7 +24,7 @@ final class LauncherCommands {
         @Override
         public void run() {
             throw new ParameterException(
-                    spec.commandLine(), "'" + spec.name() + "' is run by the launcher: bin/millrace " + spec.name());
+                    spec.commandLine(), "'" + spec.name() + "' is run by the launcher: bin/" + spec.qualifiedName());
         }
     }
 
@@ -34,6 +34,10 @@ final class LauncherCommands {
             description = "Start a cluster of three brokers on this machine and pipe a file through it;"
                     + " 'quickstart status' and 'quickstart stop' do what they say.")
     static final class Quickstart extends OfLauncher {}
+
+    /** One broker in the foreground. */
+    @Command(name = "start", description = "Run a broker in the foreground: --config FILE [-Dkey=value].")
+    static final class StartBroker extends OfLauncher {}
 
     /** The simulator of Raft groups. */
     @Command(

@@ -65,7 +65,12 @@ class MoveCommandsTest {
     void aBrokerIsANumber() {
         assertThat(errorOf("broker", "drain")).contains("BROKER");
         assertThat(errorOf("broker", "drain", "three")).contains("three");
-        assertThat(errorOf("broker")).contains("run by the launcher");
+    }
+
+    @Test
+    void brokerWithoutASubcommandPrintsHelp() {
+        assertThat(errorOf("broker")).contains("Usage: millrace broker", "start", "list", "drain");
+        assertThat(errorOf("broker", "start")).contains("run by the launcher: bin/millrace broker start");
     }
 
     @Test
