@@ -52,6 +52,13 @@
   </dependencies>
 
   <build>
+    <resources>
+      <!-- Filtering writes the project version into version.txt. -->
+      <resource>
+        <directory>src/main/resources</directory>
+        <filtering>true</filtering>
+      </resource>
+    </resources>
     <extensions>
       <!-- Names the platform in os.detected.classifier, for protoc and its plugin. -->
       <extension>

@@ -15,6 +15,7 @@ import io.millrace.broker.membership.Removal;
 import io.millrace.broker.membership.ReplicationLinks;
 import io.millrace.broker.metrics.BrokerMetrics;
 import io.millrace.partition.journal.JournalForces;
+import io.millrace.protocol.Version;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

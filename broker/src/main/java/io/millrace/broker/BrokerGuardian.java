@@ -88,6 +88,7 @@ import io.millrace.partition.replica.ReplicaId;
 import io.millrace.partition.replica.ReplicaMessage;
 import io.millrace.partition.replica.ReplicaSharding;
 import io.millrace.partition.replica.Scrubber;
+import io.millrace.protocol.Version;
 import java.nio.file.Files;
 import java.time.Clock;
 import java.time.Duration;

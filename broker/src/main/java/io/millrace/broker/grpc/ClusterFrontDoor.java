@@ -1,7 +1,7 @@
 package io.millrace.broker.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.Version;
+import io.millrace.protocol.Version;
 import io.millrace.broker.disk.DiskReport;
 import io.millrace.broker.disk.DiskReserve;
 import io.millrace.broker.health.Health;

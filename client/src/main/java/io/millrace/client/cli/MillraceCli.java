@@ -1,19 +1,16 @@
 package io.millrace.client.cli;
 
 import io.millrace.client.MillraceException;
-import java.io.IOException;
-import java.io.InputStream;
+import io.millrace.protocol.Version;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
-import java.util.Properties;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Help.ColorScheme;
-import picocli.CommandLine.IVersionProvider;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
@@ -23,7 +20,6 @@ import picocli.CommandLine.UnmatchedArgumentException;
 @Command(
         name = "millrace",
         mixinStandardHelpOptions = true,
-        versionProvider = MillraceCli.Version.class,
         synopsisSubcommandLabel = "COMMAND",
         description = "A distributed message queue: topics, partitions, offsets.",
         footer = {
@@ -88,12 +84,19 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(new BenchCommand(console))
                 .addSubcommand(new WaitReadyCommand(console))
                 .addSubcommand(new WaitLeadersCommand(console));
+        setVersion(commandLine);
         return commandLine
                 .setColorScheme(new ColorScheme.Builder(Ansi.OFF).build())
                 .setUsageHelpAutoWidth(false)
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .setParameterExceptionHandler((e, args) -> onWrongUsage(console, e))
                 .setExecutionExceptionHandler((e, command, parsed) -> onFailure(console, e));
+    }
+
+    /** Every subcommand has a {@code --version} option. */
+    private static void setVersion(CommandLine command) {
+        command.getCommandSpec().version("millrace " + Version.TEXT);
+        command.getSubcommands().values().forEach(MillraceCli::setVersion);
     }
 
     private static int onWrongUsage(Console console, ParameterException e) {
@@ -142,21 +145,5 @@ public final class MillraceCli implements Runnable {
         }
         // A fault of ours: with its stack, which picocli prints.
         throw thrown;
-    }
-
-    /** From what Maven puts into the jar; there is none in a bare class directory. */
-    static final class Version implements IVersionProvider {
-        private static final String POM_PROPERTIES = "/META-INF/maven/io.millrace/millrace-client/pom.properties";
-
-        @Override
-        public String[] getVersion() throws IOException {
-            Properties properties = new Properties();
-            try (InputStream stream = MillraceCli.class.getResourceAsStream(POM_PROPERTIES)) {
-                if (stream != null) {
-                    properties.load(stream);
-                }
-            }
-            return new String[] {"millrace " + properties.getProperty("version", "(development build)")};
-        }
     }
 }

@@ -619,6 +619,13 @@ class CliTest {
         assertThat(run("--help").out())
                 .contains("broker", "quickstart", "simulate")
                 .doesNotContain("wait-ready", "wait-leaders");
-        assertThat(run("--version").out()).startsWith("millrace ");
+    }
+
+    @Test
+    void everyCommandReportsTheBuildVersion() {
+        String version = run("--version").out();
+
+        assertThat(version).matches("millrace [0-9]+\\.[0-9]+\\.[0-9]+\\S*\\R");
+        assertThat(run("topic", "list", "--version").out()).isEqualTo(version);
     }
 }
