@@ -364,7 +364,7 @@ final class SettingsReader {
     }
 
     private long limited(String key, LongSupplier limit) {
-        return string(key).equals("unlimited") ? Retention.UNLIMITED : limit.getAsLong();
+        return List.of("unlimited", "-1").contains(string(key)) ? Retention.UNLIMITED : limit.getAsLong();
     }
 
     private void checkReserved(String key) {

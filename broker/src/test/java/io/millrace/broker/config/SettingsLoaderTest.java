@@ -32,6 +32,13 @@ class SettingsLoaderTest {
         assertThat(settings.akka().getStringList("akka.cluster.roles")).containsExactly("broker-1", "metadata-voter");
     }
 
+    @Test
+    void minusOneMeansUnlimitedRetention() {
+        BrokerSettings settings = load(Map.of("millrace.retention-time", "-1", "millrace.max-storage-size", "-1"));
+
+        assertThat(settings.retention()).isEqualTo(load(Map.of()).retention());
+    }
+
     private static List<HostPort> seeds(BrokerSettings settings) {
         return settings.akka().getConfigList("akka.discovery.config.services.millrace-seeds.endpoints").stream()
                 .map(seed -> new HostPort(seed.getString("host"), seed.getInt("port")))

@@ -43,7 +43,8 @@ final class TopicCommands implements Runnable {
 
     private static final String SETTINGS = " flush.policy: commit (default), interval or os;"
             + " flush.interval.ms: with interval, default 1000. retention.ms, retention.bytes: how long, and how"
-            + " much of it for each replica of a partition, is kept; default: as the brokers are configured."
+            + " much of it for each replica of a partition, is kept; -1: unlimited;"
+            + " default: as the brokers are configured."
             + " max.message.bytes: the largest record; default: as the brokers are configured."
             + " compression.types: those of none, gzip, snappy, lz4, zstd that it takes, separated by commas;"
             + " default: all. min.insync.replicas: with fewer in sync no records are taken; default: 1."

@@ -31,6 +31,8 @@ import java.util.TreeMap;
  *   deduplication.window.records   1 to 1000000      none; 100000 if the other is given
  * </pre>
  *
+ * <p>As in Kafka, {@code -1} also means unlimited.
+ *
  * @param retentionMillis how long records are kept; {@link #NO_LIMIT} for ever, empty if not given
  * @param retentionBytes how much of them each replica of a partition keeps; the same
  * @param messageBytesMax the largest record, as a batch of its own; empty if not given
@@ -92,6 +94,7 @@ public record TopicSettings(
             DEDUPLICATION_RECORDS);
 
     private static final String UNLIMITED = "unlimited";
+    private static final String KAFKA_UNLIMITED = "-1";
     /** Beyond what any clock, or disk, will see. */
     private static final long RETENTION_MAX = 1L << 53;
 
@@ -209,7 +212,14 @@ public record TopicSettings(
         if (text == null) {
             return OptionalLong.empty();
         }
-        return OptionalLong.of(text.equals(UNLIMITED) ? NO_LIMIT : number(name, text, RETENTION_MAX));
+        if (text.equals(UNLIMITED) || text.equals(KAFKA_UNLIMITED)) {
+            return OptionalLong.of(NO_LIMIT);
+        }
+        try {
+            return OptionalLong.of(number(name, text, RETENTION_MAX));
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(e.getMessage() + "; use -1 or unlimited for no limit", e);
+        }
     }
 
     private static String taken(Map<String, String> left, String name, String usual) {

@@ -42,6 +42,14 @@ class TopicSettingsTest {
     }
 
     @Test
+    void minusOneMeansUnlimitedRetention() {
+        TopicSettings given = TopicSettings.of(Map.of("retention.ms", "-1", "retention.bytes", "-1"));
+
+        assertThat(given.retentionMillis()).hasValue(TopicSettings.NO_LIMIT);
+        assertThat(given.retentionBytes()).hasValue(TopicSettings.NO_LIMIT);
+    }
+
+    @Test
     void recordsCanBeComparedByContent() {
         assertThat(TopicSettings.DEFAULT.deduplication()).isEmpty();
         assertThat(TopicSettings.of(Map.of("deduplication.window.ms", "60000")).toMap())
@@ -130,6 +138,7 @@ class TopicSettingsTest {
                 "flush.policy=interval flush.interval.ms=1s  | not 1s",
                 "flush.policy=interval flush.interval.ms=3600001 | not 3600001",
                 "flush.policy=interval flush.interval.ms=99999999999999999999 | not 99999999999999999999",
+                "retention.ms=-2                  | not -2; use -1 or unlimited for no limit",
                 "retention.ms=0                   | retention.ms is a number from 1 to 9007199254740992, not 0",
                 "retention.bytes=1G               | not 1G",
                 "deduplication.window.records=1000001 | deduplication.window.records is a number from 1 to 1000000, not 1000001",
