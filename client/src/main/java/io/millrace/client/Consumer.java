@@ -240,6 +240,16 @@ public final class Consumer implements AutoCloseable {
         return reads;
     }
 
+    /**
+     * Returns this consumer's member id, as listed by {@link Admin#describeGroup}. The id changes when the consumer
+     * rejoins the group.
+     *
+     * @return the id, or empty if the consumer is neither a member of a group nor joining one
+     */
+    public Optional<String> memberId() {
+        return Optional.ofNullable(group).map(GroupReading::memberId).filter(id -> !id.isEmpty());
+    }
+
     /** The partitions that are read. */
     public Set<TopicPartition> assignment() {
         return Set.copyOf(feeds.keySet());

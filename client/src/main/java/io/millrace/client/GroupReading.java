@@ -75,6 +75,10 @@ final class GroupReading {
         return subscribed;
     }
 
+    String memberId() {
+        return member.memberId();
+    }
+
     void subscribe(GroupMember.Subscription what) {
         subscribed = true;
         member.subscribe(what);

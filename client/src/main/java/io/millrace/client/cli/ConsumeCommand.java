@@ -13,6 +13,9 @@ import java.io.OutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import io.millrace.protocol.TopicPartition;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -49,6 +52,7 @@ import picocli.CommandLine.Spec;
             "  millrace consume orders --until-end > orders.txt",
             "  millrace consume orders --from-timestamp 2026-11-21T12:00:00Z --until-end",
             "  millrace consume orders --group billing",
+            "  millrace consume orders --group billing --until-end",
             "  millrace consume orders --offset -10 --partition 0 --format '%%o %%k=%%v\\n'"
         })
 final class ConsumeCommand implements Runnable {
@@ -107,7 +111,8 @@ final class ConsumeCommand implements Runnable {
 
     @Option(
             names = {"-e", "--until-end"},
-            description = "Stop at the last record that is there when the command starts.")
+            description = "Stop at the last record that is there when the command starts. With --group: commit,"
+                    + " and stop at the end of the partitions assigned to this member.")
     private boolean untilEnd;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -128,7 +133,7 @@ final class ConsumeCommand implements Runnable {
         RecordFormat recordFormat = parseFormat();
         try (MillraceClient client = connection.client(console)) {
             if (group != null) {
-                new GroupPrinter(console, recordFormat, topic.name(), remaining()).run(client, group);
+                new GroupPrinter(console, recordFormat, topic.name(), remaining()).run(client, group, untilEnd ? offsetRanges(client) : null);
             } else {
                 new Printer(recordFormat, open(client, start)).run();
             }
@@ -153,9 +158,9 @@ final class ConsumeCommand implements Runnable {
             throw usage("--from-timestamp contradicts --from-beginning and --offset");
         }
         if (group != null
-                && (fromBeginning || offset != null || fromTimestamp != null || untilEnd || !partitions.isEmpty())) {
+                && (fromBeginning || offset != null || fromTimestamp != null || !partitions.isEmpty())) {
             throw usage("with --group, the group says what is read and from where: none of --partition, --offset,"
-                    + " --from-beginning, --from-timestamp and --until-end");
+                    + " --from-beginning and --from-timestamp");
         }
         if (fromTimestamp != null) {
             return startAt(fromTimestamp);
@@ -214,6 +219,14 @@ final class ConsumeCommand implements Runnable {
             tails.add(new Tail(readers.get(i), first, toTheEnd ? range.latest() : Long.MAX_VALUE));
         }
         return tails;
+    }
+
+    private Map<TopicPartition, OffsetRange> offsetRanges(MillraceClient client) {
+        Map<TopicPartition, CompletableFuture<OffsetRange>> requests = IntStream.range(0, client.partitions(topic.name()))
+                .mapToObj(number -> client.reader(topic.name(), number))
+                .collect(Collectors.toMap(PartitionReader::partition, PartitionReader::offsets));
+        return requests.entrySet().stream()
+                .collect(Collectors.toMap(Map.Entry::getKey, request -> await(request.getValue())));
     }
 
     private static <T> T await(CompletableFuture<T> future) {

@@ -11,6 +11,10 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import io.millrace.client.OffsetRange;
+import io.millrace.protocol.TopicPartition;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -21,6 +25,10 @@ final class GroupPrinter {
     /** For the last commit, and to leave the group: the others need not wait for the end of our session then. */
     private static final Duration LEAVING = Duration.ofSeconds(10);
 
+    /** With {@code --until-end}, the longest time between two checks of the assignment. */
+    private static final Duration POLL_UNTIL_END = Duration.ofMillis(200);
+
+    private final Console console;
     private final RecordFormat format;
     private final String topic;
     private final OutputStream out;
@@ -29,13 +37,15 @@ final class GroupPrinter {
     private volatile boolean stopping;
 
     GroupPrinter(Console console, RecordFormat format, String topic, long remaining) {
+        this.console = console;
         this.format = format;
         this.topic = topic;
         this.remaining = remaining;
         this.out = new BufferedOutputStream(console.out(), OUT_BUFFER_BYTES);
     }
 
-    void run(MillraceClient client, String group) {
+    /** @param stopAt the offset ranges at the start of the command, or null to wait for more records */
+    void run(MillraceClient client, String group, @Nullable Map<TopicPartition, OffsetRange> stopAt) {
         // By hand: a record counts when it is out of our hands. Whoever reads our output may take some time, though not
         // for ever: other members wait for what we are to let go.
         ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup(
@@ -43,22 +53,42 @@ final class GroupPrinter {
         CountDownLatch left = new CountDownLatch(1);
         Consumer consumer = client.consumer(settings);
         AtInterrupt.run(() -> leave(consumer, left), () -> {
-            try {
-                printAll(consumer);
+            try (consumer) {
+                if (stopAt == null) {
+                    printAll(consumer);
+                } else {
+                    printUntil(
+                            new GroupEndOffsets(client.admin(), group, stopAt, consumer.committed(stopAt.keySet())),
+                            consumer);
+                }
+            } catch (IOException e) {
+                throw CliException.writing(e);
             } finally {
                 left.countDown();
             }
         });
     }
 
-    private void printAll(Consumer open) {
-        try (Consumer consumer = open) {
-            consumer.subscribe(List.of(topic));
-            while (remaining > 0 && !stopping) {
-                print(consumer, consumer.poll(POLL));
+    private void printAll(Consumer consumer) throws IOException {
+        consumer.subscribe(List.of(topic));
+        while (remaining > 0 && !stopping) {
+            print(consumer, consumer.poll(POLL));
+        }
+    }
+
+    private void printUntil(GroupEndOffsets end, Consumer consumer) throws IOException {
+        if (!end.hasUnfinishedPartitions()) {
+            return; // Joining would only cause a rebalance.
+        }
+        consumer.subscribe(List.of(topic));
+        while (remaining > 0 && !stopping) {
+            if (end.pauseAndCheckDone(consumer)) {
+                if (end.hasUnfinishedPartitions()) {
+                    console.err().println("millrace: the remaining partitions are assigned to other group members");
+                }
+                return;
             }
-        } catch (IOException e) {
-            throw CliException.writing(e);
+            print(consumer, consumer.poll(POLL_UNTIL_END).stream().filter(end::includes).toList());
         }
     }
 
