@@ -7,12 +7,15 @@ import java.util.List;
  * Partitions that are to be on other brokers, or would be.
  *
  * @param brokers all that are registered
+ * @param warnings human-readable warnings, for example about partitions that get two replicas, which tolerate no
+ *     failure
  */
-public record MovePlan(List<Move> moves, List<ReplicaPlan.BrokerShare> brokers) {
+public record MovePlan(List<Move> moves, List<ReplicaPlan.BrokerShare> brokers, List<String> warnings) {
     /** Takes copies. */
     public MovePlan {
         moves = List.copyOf(moves);
         brokers = List.copyOf(brokers);
+        warnings = List.copyOf(warnings);
     }
 
     /**
@@ -41,6 +44,7 @@ public record MovePlan(List<Move> moves, List<ReplicaPlan.BrokerShare> brokers) 
     static MovePlan of(io.millrace.protocol.v1.MovePlan told) {
         return new MovePlan(
                 told.getMovesList().stream().map(Move::of).toList(),
-                told.getBrokersList().stream().map(ReplicaPlan.BrokerShare::of).toList());
+                told.getBrokersList().stream().map(ReplicaPlan.BrokerShare::of).toList(),
+                told.getWarningsList());
     }
 }

@@ -18,20 +18,24 @@ import java.util.TreeMap;
  *
  * @param name unique now
  * @param id unique for ever: a topic that is deleted and created again has another
- * @param replicationFactor on how many brokers each partition is kept
+ * @param replicationFactor the smallest number of replicas that any partition has now; partitions can differ after a
+ *     reassignment
  * @param settings all that apply, by name, those that were not set as well
  * @param partitions in order
+ * @param warnings human-readable warnings, for example about partitions with two replicas, which tolerate no failure
  */
 public record TopicDescription(
         String name,
         long id,
         int replicationFactor,
         SortedMap<String, String> settings,
-        List<PartitionDescription> partitions) {
+        List<PartitionDescription> partitions,
+        List<String> warnings) {
     /** Takes copies. */
     public TopicDescription {
         settings = Collections.unmodifiableSortedMap(new TreeMap<>(settings));
         partitions = List.copyOf(partitions);
+        warnings = List.copyOf(warnings);
     }
 
     /**
@@ -83,6 +87,7 @@ public record TopicDescription(
                 topic.getId(),
                 topic.getReplicationFactor(),
                 new TreeMap<>(topic.getSettingsMap()),
-                partitions);
+                partitions,
+                topic.getWarningsList());
     }
 }

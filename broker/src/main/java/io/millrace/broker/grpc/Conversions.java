@@ -1,5 +1,6 @@
 package io.millrace.broker.grpc;
 
+import io.millrace.broker.ReplicationWarnings;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionKey;
@@ -20,7 +21,8 @@ final class Conversions {
         Topic.Builder told = Topic.newBuilder()
                 .setName(topic.name())
                 .setId(topic.id())
-                .setReplicationFactor(topic.replicationFactor())
+                .setReplicationFactor(topic.effectiveReplicationFactor())
+                .addAllWarnings(ReplicationWarnings.of(topic))
                 .putAllSettings(TopicSettings.of(topic.settings()).toMap());
         for (int number = 0; number < topic.partitionCount(); number++) {
             Partition.Builder partition =

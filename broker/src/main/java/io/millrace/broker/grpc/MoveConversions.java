@@ -23,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import io.millrace.broker.ReplicationWarnings;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
@@ -33,6 +34,7 @@ final class MoveConversions {
     static MovePlan plan(ControllerReply.MovePlan plan) {
         MovePlan.Builder told = MovePlan.newBuilder().addAllBrokers(shares(plan.before(), plan.after()));
         plan.moves().forEach(move -> told.addMoves(move(move)));
+        told.addAllWarnings(ReplicationWarnings.of(plan.moves()));
         plan.before().forEach((broker, share) -> told.putReplicasBefore(broker, share.replicas()));
         plan.after().forEach((broker, share) -> told.putReplicasAfter(broker, share.replicas()));
         return told.build();

@@ -2,6 +2,7 @@ package io.millrace.broker.management;
 
 import io.millrace.broker.Failure;
 import io.millrace.broker.Readiness;
+import io.millrace.broker.ReplicationWarnings;
 import io.millrace.broker.disk.DiskReport;
 import io.millrace.broker.group.Groups;
 import io.millrace.broker.group.state.Committed;
@@ -91,7 +92,8 @@ final class Pages {
             long id,
             int replicationFactor,
             SortedMap<String, String> settings,
-            List<Partition> partitions) {}
+            List<Partition> partitions,
+            List<String> warnings) {}
 
     /**
      * What a topic takes on disks.
@@ -413,9 +415,10 @@ final class Pages {
         return new Topic(
                 topic.name(),
                 topic.id(),
-                topic.replicationFactor(),
+                topic.effectiveReplicationFactor(),
                 TopicSettings.of(topic.settings()).toMap(),
-                partitions);
+                partitions,
+                ReplicationWarnings.of(topic));
     }
 
     private TopicMetadata find(String name) {

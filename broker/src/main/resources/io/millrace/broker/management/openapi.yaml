@@ -671,13 +671,14 @@ components:
         application/json:
           schema:
             type: object
-            required: [moves, replicasBefore, replicasAfter, brokers]
+            required: [moves, replicasBefore, replicasAfter, brokers, warnings]
             additionalProperties: false
             properties:
               moves: {type: array, items: {$ref: "#/components/schemas/Move"}}
               replicasBefore: {$ref: "#/components/schemas/ReplicaCounts"}
               replicasAfter: {$ref: "#/components/schemas/ReplicaCounts"}
               brokers: {type: array, items: {$ref: "#/components/schemas/ReplicaShare"}, description: "All registered ones, with the load"}
+              warnings: {$ref: "#/components/schemas/Warnings"}
     Error:
       description: |
         It cannot be had, or done. The reason is one of protocol/src/main/proto/millrace/v1/errors.proto, with its data, or, for what only
@@ -739,6 +740,14 @@ components:
       type: object
       description: Replicas by broker's number, when all that is under way is done
       additionalProperties: {$ref: "#/components/schemas/Count"}
+    ReplicationFactor:
+      type: integer
+      minimum: 1
+      description: The smallest number of replicas that any partition has now. Partitions can differ after a reassignment
+    Warnings:
+      type: array
+      items: {type: string}
+      description: Human-readable warnings, for example about partitions with two replicas, which tolerate no failure
     LeaderWait: {type: integer, minimum: 0, description: For how long to wait for leaders when it is committed}
     Assignment:
       type: array
@@ -901,12 +910,13 @@ components:
         topics: {type: array, items: {$ref: "#/components/schemas/Topic"}}
     Topic:
       type: object
-      required: [name, id, replicationFactor, settings, partitions]
+      required: [name, id, replicationFactor, settings, partitions, warnings]
       additionalProperties: false
       properties:
         name: {type: string}
         id: {$ref: "#/components/schemas/Count"}
-        replicationFactor: {$ref: "#/components/schemas/Count"}
+        replicationFactor: {$ref: "#/components/schemas/ReplicationFactor"}
+        warnings: {$ref: "#/components/schemas/Warnings"}
         settings: {$ref: "#/components/schemas/Settings"}
         partitions:
           type: array
@@ -931,12 +941,13 @@ components:
         silentReplicas: {type: integer, minimum: 0, description: Those that have not answered within two seconds are not counted}
     CreatedTopic:
       type: object
-      required: [name, id, replicationFactor, partitions, settings]
+      required: [name, id, replicationFactor, partitions, settings, warnings]
       additionalProperties: false
       properties:
         name: {type: string}
         id: {$ref: "#/components/schemas/Int64"}
-        replicationFactor: {$ref: "#/components/schemas/Count"}
+        replicationFactor: {$ref: "#/components/schemas/ReplicationFactor"}
+        warnings: {$ref: "#/components/schemas/Warnings"}
         settings: {$ref: "#/components/schemas/Settings"}
         partitions:
           type: array

@@ -197,7 +197,7 @@ final class BrokerCommands implements Callable<Integer> {
 
         @Override
         void run(MillraceClient client) {
-            console.report(MovePrinter.plan(client.admin().drainBroker(broker, dryRun), dryRun));
+            MovePrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
             if (!dryRun && !noWait) {
                 awaitEmpty(console, client, broker);
                 console.print("broker " + broker + " holds nothing: "
@@ -250,7 +250,7 @@ final class BrokerCommands implements Callable<Integer> {
                         "broker " + broker + " votes on the cluster's metadata (metadata-voters): it can be"
                                 + " drained and stopped for a while, but not be given up");
             }
-            console.report(MovePrinter.plan(client.admin().drainBroker(broker, dryRun), dryRun));
+            MovePrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
             if (dryRun) {
                 return;
             }

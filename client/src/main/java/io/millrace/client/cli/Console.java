@@ -8,6 +8,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -42,6 +43,11 @@ record Console(
         } catch (IOException e) {
             throw CliException.writing(e);
         }
+    }
+
+    /** Prints each warning to {@code err}. */
+    void warn(List<String> warnings) {
+        warnings.forEach(warning -> err.println("millrace: warning: " + warning));
     }
 
     /**

@@ -10,6 +10,12 @@ import java.util.stream.Collectors;
 final class MovePrinter {
     private MovePrinter() {}
 
+    /** Prints the plan to stdout and its warnings to stderr. */
+    static void print(Console console, MovePlan plan, boolean dryRun) {
+        console.report(plan(plan, dryRun));
+        console.warn(plan.warnings());
+    }
+
     static String plan(MovePlan plan, boolean dryRun) {
         if (plan.moves().isEmpty()) {
             return "nothing to be moved\n";

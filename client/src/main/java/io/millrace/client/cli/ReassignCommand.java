@@ -85,7 +85,7 @@ final class ReassignCommand extends ClientCommand {
     }
 
     private void resize(MillraceClient client, String topic, int replicas) {
-        console.print(MovePrinter.plan(client.admin().setReplicationFactor(topic, replicas, dryRun, replace), dryRun));
+        MovePrinter.print(console, client.admin().setReplicationFactor(topic, replicas, dryRun, replace), dryRun);
         if (!dryRun && !noWait && isOver(client, partition -> partition.topic().equals(topic))) {
             requireDone(() -> client.admin().describeTopic(topic).partitions().stream()
                     .flatMap(partition -> problemWith(topic, partition, replicas).stream())
@@ -95,7 +95,7 @@ final class ReassignCommand extends ClientCommand {
     }
 
     private void reassign(MillraceClient client, TopicPartition moved) {
-        console.print(MovePrinter.plan(client.admin().reassignPartitions(Map.of(moved, to), dryRun, replace), dryRun));
+        MovePrinter.print(console, client.admin().reassignPartitions(Map.of(moved, to), dryRun, replace), dryRun);
         if (!dryRun && !noWait && isOver(client, moved::equals)) {
             if (!cancel) {
                 requireDone(() -> problemWith(

@@ -140,6 +140,7 @@ final class TopicCommands implements Runnable {
                                         + Text.count(created.partitions().size(), "partition", "partitions")
                                         + ", replication factor "
                                         + created.replicationFactor() + "\n");
+                console.warn(created.warnings());
             } catch (MillraceException e) {
                 if (!ifNotExists || e.reason() != FailureReason.TOPIC_ALREADY_EXISTS) {
                     throw e;
@@ -203,6 +204,7 @@ final class TopicCommands implements Runnable {
         void run(MillraceClient client) {
             TopicDescription found = client.admin().describeTopic(topic);
             console.print(json ? Json.line(out -> write(out, found)) : table(found));
+            console.warn(found.warnings());
         }
 
         private static String table(TopicDescription topic) {
@@ -220,9 +222,19 @@ final class TopicCommands implements Runnable {
                         known(partition.sizeBytes()));
             }
             String settings = told(topic.settings());
-            return topic.name() + " (id " + topic.id() + "), replication factor " + topic.replicationFactor() + "\n"
+            return topic.name() + " (id " + topic.id() + "), replication factor " + replicationFactor(topic) + "\n"
                     + (settings.isEmpty() ? "" : settings + "\n")
                     + table;
+        }
+
+        /** Returns {@code 3}, or {@code 2 to 3} if the partitions differ. */
+        private static String replicationFactor(TopicDescription topic) {
+            int min = topic.replicationFactor();
+            int max = topic.partitions().stream()
+                    .mapToInt(partition -> partition.replicas().size())
+                    .max()
+                    .orElse(min);
+            return max > min ? min + " to " + max : Integer.toString(min);
         }
 
         private static String known(OptionalLong value) {
@@ -303,6 +315,7 @@ final class TopicCommands implements Runnable {
                             : "altered " + topic + ": "
                                     + Text.count(altered.partitions().size(), "partition", "partitions") + ", "
                                     + told(altered.settings()) + "\n");
+            console.warn(altered.warnings());
         }
     }
 
@@ -417,6 +430,11 @@ final class TopicCommands implements Runnable {
         out.writeArrayFieldStart("partitions");
         for (PartitionDescription partition : topic.partitions()) {
             write(out, partition);
+        }
+        out.writeEndArray();
+        out.writeArrayFieldStart("warnings");
+        for (String warning : topic.warnings()) {
+            out.writeString(warning);
         }
         out.writeEndArray();
         out.writeEndObject();

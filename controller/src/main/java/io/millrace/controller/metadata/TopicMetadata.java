@@ -15,6 +15,8 @@ import java.util.stream.IntStream;
  * A topic and where its partitions are.
  *
  * @param id the index of the log entry that created it, and so never used again, not even for a topic of the same name
+ * @param replicationFactor the replica count that all partitions last had in common; see {@link
+ *     #effectiveReplicationFactor}
  * @param partitions for each partition, in order, the brokers that hold a replica, the preferred leader first
  * @param settings as they were given; {@link TopicSettings} says what they mean
  * @param grown where partitions were added later: the first of them, and the index of the log entry that did it
@@ -110,6 +112,11 @@ public record TopicMetadata(
     /** The brokers that hold it, or will when nothing is left to be moved; the preferred leader first. */
     public List<Integer> wanted(int partition) {
         return target(partition).orElseGet(() -> replicas(partition));
+    }
+
+    /** The replication factor that APIs report: the smallest number of replicas that any partition has now. */
+    public int effectiveReplicationFactor() {
+        return partitions.stream().mapToInt(List::size).min().orElse(replicationFactor);
     }
 
     /** How many replicas a partition gets that is added now: as many as all others, when nothing is left to be moved. */
