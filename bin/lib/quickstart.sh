@@ -238,7 +238,7 @@ sha256() {
 
 # The offset that the next record will get.
 end_offset() {
-  cli topic describe "$TOPIC" --json | sed 's/.*"latest_offset":\([0-9]*\).*/\1/'
+  cli topic describe "$TOPIC" --json | sed 's/.*"highWatermark":\([0-9]*\).*/\1/'
 }
 
 pipe_file() {

@@ -45,8 +45,8 @@ class BrokerConfigTest extends WithOneBroker {
         assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
         assertThat(told.data()).containsEntry("limit_bytes", "2048");
 
-        int self = described().getBroker();
-        admin.alterBrokerConfig(config().setBroker(self)
+        int self = described().getBrokerId();
+        admin.alterBrokerConfig(config().setBrokerId(self)
                 .putSettings("max-message-size", "4 KiB")
                 .build());
         messages.produce(records(topic, 0, value("x".repeat(3_000))));
@@ -55,7 +55,7 @@ class BrokerConfigTest extends WithOneBroker {
                 .containsExactly("{max-message-size=2 KiB}", "{max-message-size=4 KiB}");
 
         admin.alterBrokerConfig(
-                config().setBroker(self).addResetSettings("max-message-size").build());
+                config().setBrokerId(self).addResetSettings("max-message-size").build());
         AlterBrokerConfigRequest unset =
                 config().addResetSettings("max-message-size").build();
         assertThat(admin.alterBrokerConfig(unset).getChanged()).isTrue();
@@ -92,7 +92,7 @@ class BrokerConfigTest extends WithOneBroker {
         assertThat(refusal(config().putSettings("clinet.port", "9"))).contains("there is no setting clinet.port");
         assertThat(refusal(config().addResetSettings("clinet.port"))).contains("there is no setting clinet.port");
         assertThat(refusal(config().putSettings("moves-per-broker", "many"))).contains("moves-per-broker");
-        assertThat(failure(() -> admin.alterBrokerConfig(config().setBroker(99)
+        assertThat(failure(() -> admin.alterBrokerConfig(config().setBrokerId(99)
                                 .putSettings("moves-per-broker", "2")
                                 .build()))
                         .reason())

@@ -190,7 +190,7 @@ class ManagementTest extends WithOneBroker {
     void leadersAreMovedWithTheChecksOfGrpc() throws Exception {
         HttpResponse<String> plan = act("rebalance-leaders", "{\"dryRun\": true}");
         HttpResponse<String> nowhere =
-                act("transfer-leader", "{\"topic\": \"" + topic + "\", \"partition\": 0, \"broker\": 9}");
+                act("transfer-leader", "{\"topic\": \"" + topic + "\", \"partition\": 0, \"brokerId\": 9}");
 
         assertThat(plan.statusCode()).as(plan.body()).isIn(200, 503); // 503: the controller has no reports of load yet
         assertThat(nowhere.statusCode()).as(nowhere.body()).isBetween(400, 409);
@@ -230,20 +230,20 @@ class ManagementTest extends WithOneBroker {
                 .isEqualTo(200);
         assertThat(origin(json(broker.http("/api/v1/configuration")).path("settings"), "millrace.moves-per-broker"))
                 .isEqualTo("DYNAMIC all brokers");
-        assertThat(act("alter-broker-config", "{\"broker\": 99, \"resetSettings\": [\"moves-per-broker\"]}")
+        assertThat(act("alter-broker-config", "{\"brokerId\": 99, \"resetSettings\": [\"moves-per-broker\"]}")
                         .statusCode())
                 .isEqualTo(404);
         assertThat(act("alter-broker-config", "{\"settings\": {\"broker-id\": \"3\"}}")
                         .statusCode())
                 .isEqualTo(400);
 
-        HttpResponse<String> alone = act("drain-broker", "{\"broker\": " + self + ", \"dryRun\": true}");
+        HttpResponse<String> alone = act("drain-broker", "{\"brokerId\": " + self + ", \"dryRun\": true}");
         assertThat(alone.statusCode()).isEqualTo(409);
         assertThat(json(alone).path("reason").asText()).isEqualTo("REASSIGNMENT_REFUSED");
-        assertThat(act("undrain-broker", "{\"broker\": " + self + "}").statusCode())
+        assertThat(act("undrain-broker", "{\"brokerId\": " + self + "}").statusCode())
                 .isEqualTo(200);
-        assertThat(act("undrain-broker", "{\"broker\": 99}").statusCode()).isEqualTo(404);
-        assertThat(act("unregister-broker", "{\"broker\": " + self + "}").statusCode())
+        assertThat(act("undrain-broker", "{\"brokerId\": 99}").statusCode()).isEqualTo(404);
+        assertThat(act("unregister-broker", "{\"brokerId\": " + self + "}").statusCode())
                 .isEqualTo(409);
     }
 

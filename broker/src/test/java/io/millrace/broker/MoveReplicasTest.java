@@ -63,17 +63,17 @@ class MoveReplicasTest extends WithOneBroker {
         assertThat(failure(() -> admin.reassignPartitions(to(topic, 0))).data().get("problem"))
                 .contains("not being moved");
         Told drain = failure(() -> admin.drainBroker(
-                DrainBrokerRequest.newBuilder().setBroker(self()).build()));
+                DrainBrokerRequest.newBuilder().setBrokerId(self()).build()));
         assertThat(drain.reason()).isEqualTo(ErrorReason.REASSIGNMENT_REFUSED);
         assertThat(drain.data().get("problem")).contains("cannot be drained", "no other broker");
         assertThat(failure(() -> admin.unregisterBroker(UnregisterBrokerRequest.newBuilder()
-                                .setBroker(self())
+                                .setBrokerId(self())
                                 .build()))
                         .data()
                         .get("problem"))
                 .contains("votes on the cluster's metadata");
         assertThat(failure(() -> admin.undrainBroker(UndrainBrokerRequest.newBuilder()
-                                .setBroker(self() + 1)
+                                .setBrokerId(self() + 1)
                                 .build()))
                         .reason())
                 .isEqualTo(ErrorReason.UNKNOWN_BROKER);

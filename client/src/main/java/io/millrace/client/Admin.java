@@ -110,7 +110,7 @@ public final class Admin {
                 .setReplicationFactor(wanted.replicationFactor())
                 .addAllAssignment(assignment(wanted.assignment()))
                 .putAllSettings(wanted.settings())
-                .setLeaderWaitMs(millis(leaderWait))
+                .setLeaderWaitMillis(millis(leaderWait))
                 .build();
         Topic topic = Futures.await(change(AdminServiceGrpc.getCreateTopicMethod(), request))
                 .getTopic();
@@ -163,7 +163,7 @@ public final class Admin {
                 .addAllResetSettings(change.reset())
                 .setPartitions(change.partitions())
                 .addAllAssignment(assignment(change.assignment()))
-                .setLeaderWaitMs(millis(leaderWait))
+                .setLeaderWaitMillis(millis(leaderWait))
                 .build();
         Topic topic = Futures.await(change(AdminServiceGrpc.getAlterTopicMethod(), request))
                 .getTopic();
@@ -222,7 +222,7 @@ public final class Admin {
         TransferLeaderRequest request = TransferLeaderRequest.newBuilder()
                 .setTopic(topic)
                 .setPartition(partition)
-                .setBroker(broker)
+                .setBrokerId(broker)
                 .build();
         Futures.await(change(AdminServiceGrpc.getTransferLeaderMethod(), request));
         calls.metadata().forget(topic);
@@ -321,7 +321,7 @@ public final class Admin {
      */
     public MovePlan drainBroker(int broker, boolean dryRun) {
         DrainBrokerRequest request = DrainBrokerRequest.newBuilder()
-                .setBroker(broker)
+                .setBrokerId(broker)
                 .setDryRun(dryRun)
                 .build();
         return MovePlan.of(Futures.await(change(AdminServiceGrpc.getDrainBrokerMethod(), request, true)));
@@ -334,7 +334,7 @@ public final class Admin {
      */
     public void undrainBroker(int broker) {
         UndrainBrokerRequest request =
-                UndrainBrokerRequest.newBuilder().setBroker(broker).build();
+                UndrainBrokerRequest.newBuilder().setBrokerId(broker).build();
         Futures.await(change(AdminServiceGrpc.getUndrainBrokerMethod(), request, true));
     }
 
@@ -345,7 +345,7 @@ public final class Admin {
      */
     public void unregisterBroker(int broker) {
         UnregisterBrokerRequest request =
-                UnregisterBrokerRequest.newBuilder().setBroker(broker).build();
+                UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
         Futures.await(change(AdminServiceGrpc.getUnregisterBrokerMethod(), request));
     }
 
@@ -362,7 +362,7 @@ public final class Admin {
     public boolean alterBrokerConfig(OptionalInt broker, Map<String, String> settings, List<String> reset) {
         AlterBrokerConfigRequest.Builder request =
                 AlterBrokerConfigRequest.newBuilder().putAllSettings(settings).addAllResetSettings(reset);
-        broker.ifPresent(request::setBroker);
+        broker.ifPresent(request::setBrokerId);
         return Futures.await(change(AdminServiceGrpc.getAlterBrokerConfigMethod(), request.build()))
                 .getChanged();
     }

@@ -36,10 +36,10 @@ public record BrokerConfig(int broker, List<Setting> settings, Map<OptionalInt, 
         Map<OptionalInt, NavigableMap<String, String>> given = new LinkedHashMap<>();
         told.getGivenList()
                 .forEach(one -> given.put(
-                        one.hasBroker() ? OptionalInt.of(one.getBroker()) : OptionalInt.empty(),
+                        one.hasBrokerId() ? OptionalInt.of(one.getBrokerId()) : OptionalInt.empty(),
                         new TreeMap<>(one.getSettingsMap())));
         return new BrokerConfig(
-                told.getBroker(),
+                told.getBrokerId(),
                 told.getSettingsList().stream().map(BrokerConfig::setting).toList(),
                 given);
     }

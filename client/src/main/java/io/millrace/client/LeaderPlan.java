@@ -37,7 +37,7 @@ public record LeaderPlan(List<Move> moves, List<BrokerShare> brokers) {
                                 move.getTopic(), move.getPartition(), move.getFrom(), move.getTo(), move.getReason()))
                         .toList(),
                 response.getBrokersList().stream()
-                        .map(share -> new BrokerShare(share.getBroker(), share.getBefore(), share.getAfter()))
+                        .map(share -> new BrokerShare(share.getBrokerId(), share.getBefore(), share.getAfter()))
                         .toList());
     }
 }

@@ -26,7 +26,7 @@ public record ReplicaPlan(List<MovePlan.Move> moves, List<BrokerShare> brokers, 
      */
     public record BrokerShare(int broker, Held before, Held after) {
         static BrokerShare of(ReplicaShare told) {
-            return new BrokerShare(told.getBroker(), Held.of(told.getBefore()), Held.of(told.getAfter()));
+            return new BrokerShare(told.getBrokerId(), Held.of(told.getBefore()), Held.of(told.getAfter()));
         }
     }
 

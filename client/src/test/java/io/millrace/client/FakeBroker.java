@@ -356,7 +356,7 @@ public final class FakeBroker {
         @Override
         public void drainBroker(DrainBrokerRequest request, StreamObserver<MovePlan> observer) {
             answer(observer, () -> {
-                if (cluster.drained.add(request.getBroker())) {
+                if (cluster.drained.add(request.getBrokerId())) {
                     throw FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.OUTCOME_UNKNOWN, null, Map.of());
                 }
                 return MovePlan.getDefaultInstance();
@@ -383,7 +383,7 @@ public final class FakeBroker {
             answer(observer, () -> {
                 ListBrokersResponse.Builder listed = ListBrokersResponse.newBuilder();
                 cluster.metadata(id, List.of()).getBrokersList().forEach(broker -> listed.addBrokersBuilder()
-                        .setBroker(broker));
+                        .setBrokerId(broker));
                 return listed.build();
             });
         }

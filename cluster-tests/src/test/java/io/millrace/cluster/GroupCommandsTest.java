@@ -32,7 +32,7 @@ class GroupCommandsTest {
             Process member = cluster.spawn(output, "consume", "work", "--group", "workers", "--format", "%p %o\\n");
             ProcessCluster.await("all is handled", () -> lines(output).size() == RECORDS);
 
-            JsonNode groups = json(cluster.administer("group", "list", "--json"));
+            JsonNode groups = json(cluster.administer("group", "list", "--json")).path("groups");
             assertThat(groups).hasSize(1);
             assertThat(groups.get(0).path("group").asText()).isEqualTo("workers");
             assertThat(groups.get(0).path("members").asInt()).isEqualTo(1);
@@ -42,7 +42,7 @@ class GroupCommandsTest {
 
             member.destroy(); // as Ctrl-C does
             ProcessCluster.awaitExit(member);
-            assertThat(described(cluster, "committed_offset")).containsExactly(5L, 5L);
+            assertThat(described(cluster, "committedOffset")).containsExactly(5L, 5L);
             assertThat(described(cluster, "lag")).containsExactly(0L, 0L);
             assertThat(cluster.administer("group", "describe", "workers").out()).contains("work", "0 members");
 
@@ -68,7 +68,7 @@ class GroupCommandsTest {
 
             assertThat(cluster.administer("group", "delete", "workers").exitCode())
                     .isZero();
-            assertThat(json(cluster.administer("group", "list", "--json"))).isEmpty();
+            assertThat(json(cluster.administer("group", "list", "--json")).path("groups")).isEmpty();
             assertThat(cluster.administer("group", "delete", "workers").exitCode())
                     .isNotZero();
             assertThat(cluster.administer("group", "delete", "workers", "--if-exists")

@@ -111,7 +111,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
         Duration timeout = timeout(metadata);
         return toldWithLeaders(
                         timeout,
-                        request.hasLeaderWaitMs() ? millis(request.getLeaderWaitMs()) : timeout,
+                        request.hasLeaderWaitMillis() ? millis(request.getLeaderWaitMillis()) : timeout,
                         changes.create(
                                 request.getName(),
                                 request.getPartitions(),
@@ -131,7 +131,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
         Duration timeout = timeout(metadata);
         return toldWithLeaders(
                         timeout,
-                        request.hasLeaderWaitMs() ? millis(request.getLeaderWaitMs()) : timeout,
+                        request.hasLeaderWaitMillis() ? millis(request.getLeaderWaitMillis()) : timeout,
                         changes.alter(
                                 request.getName(),
                                 request.getSettingsMap(),
@@ -252,20 +252,20 @@ final class AdminFrontDoor implements AdminServicePowerApi {
 
     @Override
     public CompletionStage<MovePlan> drainBroker(DrainBrokerRequest request, Metadata metadata) {
-        return changes.setState(request.getBroker(), BrokerState.DRAINING, request.getDryRun(), timeout(metadata))
+        return changes.setState(request.getBrokerId(), BrokerState.DRAINING, request.getDryRun(), timeout(metadata))
                 .thenApply(MoveConversions::plan);
     }
 
     @Override
     public CompletionStage<UndrainBrokerResponse> undrainBroker(UndrainBrokerRequest request, Metadata metadata) {
-        return changes.setState(request.getBroker(), BrokerState.ACTIVE, false, timeout(metadata))
+        return changes.setState(request.getBrokerId(), BrokerState.ACTIVE, false, timeout(metadata))
                 .thenApply(done -> UndrainBrokerResponse.getDefaultInstance());
     }
 
     @Override
     public CompletionStage<UnregisterBrokerResponse> unregisterBroker(
             UnregisterBrokerRequest request, Metadata metadata) {
-        return changes.unregister(request.getBroker(), timeout(metadata))
+        return changes.unregister(request.getBrokerId(), timeout(metadata))
                 .thenApply(done -> UnregisterBrokerResponse.getDefaultInstance());
     }
 
@@ -315,7 +315,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
     @Override
     public CompletionStage<TransferLeaderResponse> transferLeader(TransferLeaderRequest request, Metadata metadata) {
         return leaderChanges
-                .transfer(request.getTopic(), request.getPartition(), request.getBroker(), timeout(metadata))
+                .transfer(request.getTopic(), request.getPartition(), request.getBrokerId(), timeout(metadata))
                 .thenApply(done -> TransferLeaderResponse.getDefaultInstance());
     }
 
@@ -333,7 +333,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
                             .setReason(move.reason())));
             plan.carried()
                     .forEach((broker, carried) -> response.addBrokers(BrokerShare.newBuilder()
-                            .setBroker(broker)
+                            .setBrokerId(broker)
                             .setBefore(carried)
                             .setAfter(plan.carriedAfter().getOrDefault(broker, carried))));
             return response.build();

@@ -18,7 +18,7 @@ final class ConfigConversions {
     private ConfigConversions() {}
 
     static OptionalInt broker(AlterBrokerConfigRequest request) {
-        return request.hasBroker() ? OptionalInt.of(request.getBroker()) : OptionalInt.empty();
+        return request.hasBrokerId() ? OptionalInt.of(request.getBrokerId()) : OptionalInt.empty();
     }
 
     /** The later one of two names for one setting counts. */
@@ -34,7 +34,7 @@ final class ConfigConversions {
 
     static DescribeBrokerConfigResponse describe(int broker, List<ConfiguredValue> settings, DynamicSettings given) {
         DescribeBrokerConfigResponse.Builder response =
-                DescribeBrokerConfigResponse.newBuilder().setBroker(broker);
+                DescribeBrokerConfigResponse.newBuilder().setBrokerId(broker);
         settings.forEach(setting -> response.addSettings(BrokerSetting.newBuilder()
                 .setKey(setting.key())
                 .setValue(text(setting.value()))
@@ -43,7 +43,7 @@ final class ConfigConversions {
                 .setLive(setting.isLive())));
         given.byScope().forEach((scope, own) -> {
             GivenSettings.Builder one = GivenSettings.newBuilder().putAllSettings(own);
-            scope.ifPresent(one::setBroker);
+            scope.ifPresent(one::setBrokerId);
             response.addGiven(one);
         });
         return response.build();

@@ -32,7 +32,6 @@ import java.util.function.BiFunction;
  */
 public final class JsonActions {
     private static final Metadata NO_DEADLINE = new MetadataBuilder().build();
-    private static final JsonFormat.Printer PRINTER = JsonFormat.printer().includingDefaultValueFields();
 
     private interface Action {
         CompletionStage<? extends Message> perform(String json);
@@ -71,15 +70,15 @@ public final class JsonActions {
      * Fails with a {@link io.millrace.broker.FailureException}.
      *
      * @param json the request
-     * @return the response, in JSON
+     * @return the response
      * @throws io.millrace.broker.FailureException if it cannot be done
      */
-    public CompletionStage<String> perform(String name, String json) {
+    public CompletionStage<? extends Message> perform(String name, String json) {
         Action action = actions.get(name);
         if (action == null) {
             throw new IllegalArgumentException(name);
         }
-        return action.perform(json).thenApply(JsonActions::print);
+        return action.perform(json);
     }
 
     @SuppressWarnings("unchecked") // A builder of one type of message builds that type.
@@ -96,14 +95,6 @@ public final class JsonActions {
             // The parser below Protobuf's puts the names of its exceptions before what they say.
             String problem = String.valueOf(e.getMessage()).replaceFirst("^([a-z]+\\.)+[A-Z]\\w*: ", "");
             throw new Failure.InvalidRequest("body", problem).asException();
-        }
-    }
-
-    private static String print(Message answer) {
-        try {
-            return PRINTER.print(answer) + "\n";
-        } catch (InvalidProtocolBufferException e) {
-            throw new IllegalStateException(e); // Ours have nothing that JSON cannot say.
         }
     }
 }

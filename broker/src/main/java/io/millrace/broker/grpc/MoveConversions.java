@@ -53,7 +53,7 @@ final class MoveConversions {
             Map<Integer, ReplicaBalancer.Share> before, Map<Integer, ReplicaBalancer.Share> after) {
         return before.entrySet().stream()
                 .map(share -> ReplicaShare.newBuilder()
-                        .setBroker(share.getKey())
+                        .setBrokerId(share.getKey())
                         .setBefore(held(share.getValue()))
                         .setAfter(held(after.getOrDefault(share.getKey(), share.getValue())))
                         .build())

@@ -1,9 +1,6 @@
 package io.millrace.broker.management;
 
-import akka.http.javadsl.model.ContentTypes;
-import akka.http.javadsl.model.HttpResponse;
 import io.millrace.broker.grpc.JsonActions;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /** What changes the cluster: the administrative calls of the gRPC API, each under its name in {@link JsonActions}. */
@@ -14,11 +11,7 @@ final class Changes {
         JsonActions actions = parts.actions();
         return actions.names().stream()
                 .map(name -> Endpoint.post("/api/v1/actions/" + name, asked -> actions.perform(name, asked.body())
-                        .thenApply(Changes::ok)))
+                        .thenApply(response -> Json.ok(ProtoJson.fields(response)))))
                 .toList();
-    }
-
-    private static HttpResponse ok(String json) {
-        return HttpResponse.create().withEntity(ContentTypes.APPLICATION_JSON, json.getBytes(StandardCharsets.UTF_8));
     }
 }

@@ -20,7 +20,7 @@ final class Errors {
             return of(refused.status, refused.reason, String.valueOf(refused.getMessage()));
         }
         HttpErrors.HttpError error = HttpErrors.of(thrown);
-        return Json.of(error.status(), new Problem(error.reason(), error.message(), error.data()));
+        return Json.of(error.status(), new Problem(error.reason(), error.message(), ProtoJson.errorData(error.data())));
     }
 
     /** For what only HTTP knows. */

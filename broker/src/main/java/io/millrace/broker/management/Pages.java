@@ -73,7 +73,7 @@ final class Pages {
         }
     }
 
-    record Brokers(Optional<String> clusterId, int self, OptionalInt controller, List<Broker> brokers) {}
+    record Brokers(Optional<String> clusterId, int brokerId, OptionalInt controllerId, List<Broker> brokers) {}
 
     /**
      * @param capacityPercent what it can carry, beside others
@@ -108,7 +108,7 @@ final class Pages {
      * @param leader as this broker knows it
      */
     record Partition(
-            int partition, List<Integer> replicas, Optional<List<Integer>> target, OptionalInt leader, long term) {}
+            int partition, List<Integer> replicas, Optional<List<Integer>> target, OptionalInt leader, long leaderTerm) {}
 
     /**
      * @param leader where the other fields are from; empty if no leader answered, and then they are those of the replica with

@@ -10,6 +10,14 @@ info:
 
     Later versions may add fields, and describe them here; a client ignores those that it does not know. HEAD is answered wherever GET is.
 
+    JSON conventions, shared by GET, POST and the --json output of the CLI:
+    - A document is an object. Field names are lowerCamelCase. A unit is a suffix: Millis, Bytes.
+    - Integers are JSON numbers, including 64-bit ones (offsets, terms, sizes, numeric ids). This differs from the
+      standard Protobuf mapping, which prints them as strings. UUIDs, member ids and names are strings.
+    - A broker's id is "id" in the broker's own object. Other objects refer to it as "brokerId" or by its role.
+    - A leader or an offset that is not known is null.
+    - The values of settings and of error data are strings. Keys of maps are setting names or broker ids.
+
     A change is a POST whose body is JSON and says so (Content-Type: application/json); one that a web page sends (with an Origin) is
     refused. All of this is HTTP/1.1; a client that asks for an upgrade to HTTP/2 is answered without.
 servers:
@@ -242,7 +250,7 @@ paths:
       tags: [changes]
       operationId: createTopic
       summary: Create a topic (AdminService.CreateTopic)
-      description: Answers when its partitions have leaders, or after leaderWaitMs, or 30 seconds.
+      description: Answers when its partitions have leaders, or after leaderWaitMillis, or 30 seconds.
       requestBody:
         required: true
         content:
@@ -257,7 +265,7 @@ paths:
                 replicationFactor: {type: integer, minimum: 0, description: "0, or absent: as the assignment has it; without one, 3, or as many as there are brokers"}
                 settings: {$ref: "#/components/schemas/Settings"}
                 assignment: {$ref: "#/components/schemas/Assignment"}
-                leaderWaitMs: {$ref: "#/components/schemas/LeaderWait"}
+                leaderWaitMillis: {$ref: "#/components/schemas/LeaderWait"}
             example: {name: orders, partitions: 3, replicationFactor: 3, settings: {retention.ms: "86400000"}}
       responses:
         "200":
@@ -291,7 +299,7 @@ paths:
                 resetSettings: {type: array, items: {type: string}, description: To be the default again}
                 partitions: {type: integer, minimum: 0, description: "As many as there are or more; 0, or absent: as many as there are"}
                 assignment: {$ref: "#/components/schemas/Assignment", description: "Of the partitions that are added"}
-                leaderWaitMs: {$ref: "#/components/schemas/LeaderWait"}
+                leaderWaitMillis: {$ref: "#/components/schemas/LeaderWait"}
             example: {name: orders, settings: {retention.ms: "86400000"}, partitions: 6}
       responses:
         "200":
@@ -335,13 +343,13 @@ paths:
           application/json:
             schema:
               type: object
-              required: [topic, partition, broker]
+              required: [topic, partition, brokerId]
               additionalProperties: false
               properties:
                 topic: {type: string}
                 partition: {type: integer, minimum: 0}
-                broker: {$ref: "#/components/schemas/Broker"}
-            example: {topic: orders, partition: 0, broker: 2}
+                brokerId: {$ref: "#/components/schemas/Broker"}
+            example: {topic: orders, partition: 0, brokerId: 2}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Error"}
@@ -387,10 +395,10 @@ paths:
                     description: "What each carries by leading, the mean of all being 1"
                     items:
                       type: object
-                      required: [broker, before, after]
+                      required: [brokerId, before, after]
                       additionalProperties: false
                       properties:
-                        broker: {$ref: "#/components/schemas/Broker"}
+                        brokerId: {$ref: "#/components/schemas/Broker"}
                         before: {type: number}
                         after: {type: number}
         default: {$ref: "#/components/responses/Error"}
@@ -484,12 +492,12 @@ paths:
           application/json:
             schema:
               type: object
-              required: [broker]
+              required: [brokerId]
               additionalProperties: false
               properties:
-                broker: {$ref: "#/components/schemas/Broker"}
+                brokerId: {$ref: "#/components/schemas/Broker"}
                 dryRun: {type: boolean, description: Only tell what would be done}
-            example: {broker: 3, dryRun: true}
+            example: {brokerId: 3, dryRun: true}
       responses:
         "200": {$ref: "#/components/responses/MovePlan"}
         default: {$ref: "#/components/responses/Error"}
@@ -504,11 +512,11 @@ paths:
           application/json:
             schema:
               type: object
-              required: [broker]
+              required: [brokerId]
               additionalProperties: false
               properties:
-                broker: {$ref: "#/components/schemas/Broker"}
-            example: {broker: 3}
+                brokerId: {$ref: "#/components/schemas/Broker"}
+            example: {brokerId: 3}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Error"}
@@ -523,11 +531,11 @@ paths:
           application/json:
             schema:
               type: object
-              required: [broker]
+              required: [brokerId]
               additionalProperties: false
               properties:
-                broker: {$ref: "#/components/schemas/Broker"}
-            example: {broker: 3}
+                brokerId: {$ref: "#/components/schemas/Broker"}
+            example: {brokerId: 3}
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Error"}
@@ -546,7 +554,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                broker: {type: integer, minimum: 0, description: "Whose; left out: of all brokers that have none of their own"}
+                brokerId: {type: integer, minimum: 0, description: "Whose; left out: of all brokers that have none of their own"}
                 settings: {type: object, additionalProperties: {type: string}, description: "To be so from now on, by their keys, with or without millrace. before"}
                 resetSettings: {type: array, items: {type: string}, description: "The keys of those that are not to be given any more"}
             example: {settings: {replica-replacement-delay: 30 minutes, moves-per-broker: "2"}}
@@ -609,8 +617,8 @@ paths:
                       partitions: {type: array, items: {type: integer}}
                 earliest: {const: true}
                 latest: {const: true}
-                timestampMillis: {$ref: "#/components/schemas/Int64"}
-                offset: {$ref: "#/components/schemas/Int64"}
+                timestampMillis: {type: integer}
+                offset: {type: integer}
                 dryRun: {type: boolean}
             example: {group: billing, partitions: [{topic: orders}], earliest: true, dryRun: true}
       responses:
@@ -627,13 +635,13 @@ paths:
                     type: array
                     items:
                       type: object
-                      required: [topic, partition, after]
+                      required: [topic, partition, before, after]
                       additionalProperties: false
                       properties:
                         topic: {type: string}
                         partition: {type: integer}
-                        before: {$ref: "#/components/schemas/Int64"}
-                        after: {$ref: "#/components/schemas/Int64"}
+                        before: {$ref: "#/components/schemas/MaybeCount"}
+                        after: {$ref: "#/components/schemas/Count"}
         default: {$ref: "#/components/responses/Error"}
 components:
   parameters:
@@ -697,10 +705,6 @@ components:
         reason: {type: string, pattern: "^[A-Z_]+$"}
         message: {type: string, minLength: 1}
         data: {type: object, additionalProperties: {type: string}}
-    Int64:
-      description: As protobuf's JSON has it; a request may give a number as well
-      type: [string, integer]
-      pattern: "^-?[0-9]+$"
     Count: {type: integer, minimum: 0}
     Time: {type: string, format: date-time}
     Broker: {type: integer, minimum: 0, description: A broker's number}
@@ -720,10 +724,10 @@ components:
     ReplicaShare:
       type: object
       description: What a broker has, or is to have when all that is under way is done
-      required: [broker, before, after]
+      required: [brokerId, before, after]
       additionalProperties: false
       properties:
-        broker: {$ref: "#/components/schemas/Broker"}
+        brokerId: {$ref: "#/components/schemas/Broker"}
         before: {$ref: "#/components/schemas/Held"}
         after: {$ref: "#/components/schemas/Held", description: All moves}
     Held:
@@ -733,8 +737,8 @@ components:
       properties:
         replicas: {$ref: "#/components/schemas/Count"}
         preferredLeaders: {$ref: "#/components/schemas/Count"}
-        bytesInPerSecond: {$ref: "#/components/schemas/Int64", description: "Written to its replicas, as leaders have reported it"}
-        sizeBytes: {$ref: "#/components/schemas/Int64"}
+        bytesInPerSecond: {$ref: "#/components/schemas/Count", description: "Written to its replicas, as leaders have reported it"}
+        sizeBytes: {$ref: "#/components/schemas/Count"}
         carried: {type: number, description: "All of it put together, the mean of all brokers being 1"}
     ReplicaCounts:
       type: object
@@ -819,12 +823,12 @@ components:
         uncommittedEntriesMax: {$ref: "#/components/schemas/Count"}
     Brokers:
       type: object
-      required: [clusterId, self, controller, brokers]
+      required: [clusterId, brokerId, controllerId, brokers]
       additionalProperties: false
       properties:
         clusterId: {$ref: "#/components/schemas/MaybeText"}
-        self: {$ref: "#/components/schemas/Broker"}
-        controller: {$ref: "#/components/schemas/MaybeBroker"}
+        brokerId: {$ref: "#/components/schemas/Broker", description: The broker that responds}
+        controllerId: {$ref: "#/components/schemas/MaybeBroker"}
         brokers:
           type: array
           items:
@@ -922,14 +926,14 @@ components:
           type: array
           items:
             type: object
-            required: [partition, replicas, target, leader, term]
+            required: [partition, replicas, target, leader, leaderTerm]
             additionalProperties: false
             properties:
               partition: {$ref: "#/components/schemas/Count"}
               replicas: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: The preferred leader first}
               target: {type: [array, "null"], items: {$ref: "#/components/schemas/Broker"}, description: "The brokers that shall hold it; null: those that do"}
               leader: {$ref: "#/components/schemas/MaybeBroker"}
-              term: {$ref: "#/components/schemas/Count"}
+              leaderTerm: {$ref: "#/components/schemas/Count"}
     TopicDisk:
       type: object
       required: [topic, bytes, bytesByBroker, silentReplicas]
@@ -945,7 +949,7 @@ components:
       additionalProperties: false
       properties:
         name: {type: string}
-        id: {$ref: "#/components/schemas/Int64"}
+        id: {$ref: "#/components/schemas/Count"}
         replicationFactor: {$ref: "#/components/schemas/ReplicationFactor"}
         warnings: {$ref: "#/components/schemas/Warnings"}
         settings: {$ref: "#/components/schemas/Settings"}
@@ -953,13 +957,13 @@ components:
           type: array
           items:
             type: object
-            required: [partition, replicas]
+            required: [partition, replicas, leader, leaderTerm]
             additionalProperties: false
             properties:
               partition: {$ref: "#/components/schemas/Count"}
               replicas: {type: array, items: {$ref: "#/components/schemas/Broker"}}
-              leader: {$ref: "#/components/schemas/Broker"}
-              leaderTerm: {$ref: "#/components/schemas/Int64"}
+              leader: {$ref: "#/components/schemas/MaybeBroker"}
+              leaderTerm: {$ref: "#/components/schemas/Count"}
     MetadataPage:
       type: object
       required: [leader, term, commitIndex, peers, replicas]

@@ -64,7 +64,7 @@ class MoveConversionsTest {
 
     private static ReplicaShare share(int broker, ReplicaShare.Held before, ReplicaShare.Held after) {
         return ReplicaShare.newBuilder()
-                .setBroker(broker)
+                .setBrokerId(broker)
                 .setBefore(before)
                 .setAfter(after)
                 .build();

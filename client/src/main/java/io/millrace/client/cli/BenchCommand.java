@@ -171,16 +171,16 @@ final class BenchCommand implements Callable<Integer> {
             console.print(Json.line(out -> {
                 out.writeStartObject();
                 out.writeStringField("topic", topic.name());
-                out.writeNumberField("record_bytes", recordSize);
+                out.writeNumberField("recordBytes", recordSize);
                 out.writeNumberField("seconds", seconds);
-                out.writeNumberField("records_acknowledged", result.acknowledged());
-                out.writeNumberField("records_failed", result.failed());
-                out.writeNumberField("records_per_second", Math.round(perSecond));
-                out.writeNumberField("ack_p50_ms", result.latencyMillis(50));
-                out.writeNumberField("ack_p99_ms", result.latencyMillis(99));
-                out.writeNumberField("ack_p999_ms", result.latencyMillis(99.9));
-                out.writeNumberField("ack_max_ms", maxMillis);
-                out.writeNumberField("longest_gap_ms", gapMillis);
+                out.writeNumberField("recordsAcknowledged", result.acknowledged());
+                out.writeNumberField("recordsFailed", result.failed());
+                out.writeNumberField("recordsPerSecond", Math.round(perSecond));
+                out.writeNumberField("ackP50Millis", result.latencyMillis(50));
+                out.writeNumberField("ackP99Millis", result.latencyMillis(99));
+                out.writeNumberField("ackP999Millis", result.latencyMillis(99.9));
+                out.writeNumberField("ackMaxMillis", maxMillis);
+                out.writeNumberField("longestGapMillis", gapMillis);
                 out.writeEndObject();
             }));
         } else {

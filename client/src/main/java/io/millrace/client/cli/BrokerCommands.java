@@ -91,8 +91,8 @@ final class BrokerCommands implements Callable<Integer> {
                 out.writeNumberField("replicas", broker.replicas());
                 out.writeNumberField("leaders", broker.leaders());
                 out.writeNumberField("moving", broker.moving());
-                out.writeBooleanField("votes_on_metadata", broker.votesOnMetadata());
-                out.writeStringField("waits_for", broker.waitsFor());
+                out.writeBooleanField("votesOnMetadata", broker.votesOnMetadata());
+                out.writeStringField("waitsFor", broker.waitsFor());
                 out.writeEndObject();
             }
             out.writeEndArray();

@@ -124,11 +124,11 @@ final class ClusterCommand extends ClientCommand {
 
     private static void write(JsonGenerator out, ClusterDescription cluster) throws IOException {
         out.writeStartObject();
-        out.writeStringField("cluster_id", cluster.clusterId());
+        out.writeStringField("clusterId", cluster.clusterId());
         if (cluster.controllerId().isPresent()) {
-            out.writeNumberField("controller_id", cluster.controllerId().getAsInt());
+            out.writeNumberField("controllerId", cluster.controllerId().getAsInt());
         } else {
-            out.writeNullField("controller_id");
+            out.writeNullField("controllerId");
         }
         out.writeArrayFieldStart("brokers");
         for (BrokerDescription broker : cluster.brokers()) {

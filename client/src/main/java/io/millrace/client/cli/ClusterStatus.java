@@ -238,10 +238,10 @@ final class ClusterStatus {
 
     void writeTo(JsonGenerator out) throws IOException {
         out.writeStartObject();
-        out.writeStringField("cluster_id", cluster.clusterId());
+        out.writeStringField("clusterId", cluster.clusterId());
         out.writeStringField("at", at.toString());
         out.writeStringField("status", status().name());
-        out.writeFieldName("controller_id");
+        out.writeFieldName("controllerId");
         number(out, cluster.controllerId());
         out.writeArrayFieldStart("brokers");
         for (BrokerDescription broker : cluster.brokers()) {
@@ -276,12 +276,12 @@ final class ClusterStatus {
             out.writeStringField("status", known.status().name());
             out.writeNumberField("leaders", known.leaders());
             out.writeNumberField("replicas", known.replicas());
-            out.writeNumberField("under_replicated", known.underReplicated());
-            out.writeNumberField("lag_entries_max", known.lagEntriesMax());
+            out.writeNumberField("underReplicated", known.underReplicated());
+            out.writeNumberField("lagEntriesMax", known.lagEntriesMax());
             if (known.diskFreeBytes().isPresent()) {
-                out.writeNumberField("disk_free_bytes", known.diskFreeBytes().getAsLong());
+                out.writeNumberField("diskFreeBytes", known.diskFreeBytes().getAsLong());
             }
-            out.writeNumberField("disk_reserve_bytes", known.diskReserveBytes());
+            out.writeNumberField("diskReserveBytes", known.diskReserveBytes());
         }
         out.writeEndObject();
     }
@@ -312,7 +312,7 @@ final class ClusterStatus {
         out.writeStringField("severity", problem.severity().name());
         out.writeNumberField("count", problem.count());
         out.writeStringField("since", problem.since().toString());
-        out.writeStringField("what_to_do", problem.whatToDo());
+        out.writeStringField("whatToDo", problem.whatToDo());
         out.writeArrayFieldStart("affected");
         for (Affected one : problem.affected()) {
             out.writeStartObject();

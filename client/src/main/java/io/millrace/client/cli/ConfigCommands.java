@@ -117,7 +117,7 @@ final class ConfigCommands implements Runnable {
                 throws IOException {
             out.writeStartObject();
             if (one) {
-                out.writeNumberField("broker", config.broker());
+                out.writeNumberField("brokerId", config.broker());
                 out.writeArrayFieldStart("settings");
                 for (BrokerConfig.Setting setting : config.settings()) {
                     out.writeStartObject();

@@ -75,7 +75,8 @@ final class GroupCommands implements Runnable {
         }
 
         private static void write(JsonGenerator out, List<GroupListing> groups) throws IOException {
-            out.writeStartArray();
+            out.writeStartObject();
+            out.writeArrayFieldStart("groups");
             for (GroupListing group : groups) {
                 out.writeStartObject();
                 out.writeStringField("group", group.group());
@@ -84,6 +85,7 @@ final class GroupCommands implements Runnable {
                 out.writeEndObject();
             }
             out.writeEndArray();
+            out.writeEndObject();
         }
     }
 
@@ -165,8 +167,8 @@ final class GroupCommands implements Runnable {
             out.writeArrayFieldStart("members");
             for (MemberDescription member : group.members()) {
                 out.writeStartObject();
-                out.writeStringField("member_id", member.memberId());
-                out.writeStringField("instance_id", member.instanceId());
+                out.writeStringField("memberId", member.memberId());
+                out.writeStringField("instanceId", member.instanceId());
                 out.writeStringField("rack", member.rack());
                 write(out, "assignment", member.assignment());
                 write(out, "revoking", member.revoking());
@@ -179,11 +181,11 @@ final class GroupCommands implements Runnable {
                 out.writeStartObject();
                 out.writeStringField("topic", partition.partition().topic());
                 out.writeNumberField("partition", partition.partition().partition());
-                GroupCommands.write(out, "committed_offset", partition.committed());
-                GroupCommands.write(out, "latest_offset", partition.latest());
+                GroupCommands.write(out, "committedOffset", partition.committed());
+                GroupCommands.write(out, "latestOffset", partition.latest());
                 GroupCommands.write(out, "lag", partition.lag());
                 out.writeStringField("metadata", partition.metadata());
-                write(out, "member_id", partition.memberId());
+                write(out, "memberId", partition.memberId());
                 out.writeEndObject();
             }
             out.writeEndArray();

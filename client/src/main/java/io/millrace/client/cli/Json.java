@@ -7,7 +7,10 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 
-/** One JSON document on one line. Jackson's streaming core alone: data binding would double the start-up time. */
+/**
+ * One JSON document on one line. Jackson's streaming core alone: data binding would double the start-up time. Names and
+ * types follow "JSON conventions" in {@code docs/operations.md}.
+ */
 final class Json {
     private static final JsonFactory FACTORY = new JsonFactory();
 

@@ -71,7 +71,7 @@ public final class MillraceCli implements Runnable {
         throw new ParameterException(spec.commandLine(), "no command given");
     }
 
-    private static CommandLine commandLine(Console console) {
+    static CommandLine commandLine(Console console) {
         CommandLine commandLine = new CommandLine(new MillraceCli())
                 .addSubcommand(new LauncherCommands.Quickstart())
                 .addSubcommand(BrokerCommands.commandLine(console))

@@ -284,11 +284,11 @@ final class ProduceCommand implements Callable<Integer> {
             console.report(Json.line(out -> {
                 out.writeStartObject();
                 out.writeStringField("topic", topic.name());
-                out.writeNumberField("records_acknowledged", stats.recordsAcknowledged());
-                out.writeNumberField("records_failed", stats.recordsFailed());
-                out.writeNumberField("batches_retried", stats.batchesRetried());
-                out.writeNumberField("batches_possibly_duplicated", stats.batchesPossiblyDuplicated());
-                out.writeNumberField("records_possibly_duplicated", stats.recordsPossiblyDuplicated());
+                out.writeNumberField("recordsAcknowledged", stats.recordsAcknowledged());
+                out.writeNumberField("recordsFailed", stats.recordsFailed());
+                out.writeNumberField("batchesRetried", stats.batchesRetried());
+                out.writeNumberField("batchesPossiblyDuplicated", stats.batchesPossiblyDuplicated());
+                out.writeNumberField("recordsPossiblyDuplicated", stats.recordsPossiblyDuplicated());
                 out.writeEndObject();
             }));
         } else {

@@ -72,11 +72,11 @@ final class ReadBench {
             console.print(Json.line(out -> {
                 out.writeStartObject();
                 out.writeStringField("topic", topic);
-                out.writeNumberField("records_read", records);
-                out.writeNumberField("bytes_read", bytes);
+                out.writeNumberField("recordsRead", records);
+                out.writeNumberField("bytesRead", bytes);
                 out.writeNumberField("seconds", seconds);
-                out.writeNumberField("records_per_second", Math.round(perSecond));
-                out.writeNumberField("megabytes_per_second", megabytesPerSecond);
+                out.writeNumberField("recordsPerSecond", Math.round(perSecond));
+                out.writeNumberField("megabytesPerSecond", megabytesPerSecond);
                 out.writeEndObject();
             }));
         } else {

@@ -130,7 +130,7 @@ interface RecordFormat {
         json.writeStringField("topic", topic);
         json.writeNumberField("partition", partition);
         json.writeNumberField("offset", record.offset());
-        json.writeNumberField("timestamp", record.timestampMillis());
+        json.writeNumberField("timestampMillis", record.timestampMillis());
         writeJson(json, "key", record.key());
         writeJson(json, "value", record.value());
         if (!record.headers().isEmpty()) {
@@ -157,7 +157,7 @@ interface RecordFormat {
         try {
             text = StandardCharsets.UTF_8.newDecoder().decode(buffer).toString();
         } catch (CharacterCodingException e) {
-            json.writeStringField(name + "_base64", Base64.getEncoder().encodeToString(bytes.toByteArray()));
+            json.writeStringField(name + "Base64", Base64.getEncoder().encodeToString(bytes.toByteArray()));
             return;
         }
         json.writeStringField(name, text);

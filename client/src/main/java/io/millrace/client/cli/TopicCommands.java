@@ -176,11 +176,13 @@ final class TopicCommands implements Runnable {
         }
 
         private static void writeAll(JsonGenerator out, List<TopicDescription> topics) throws IOException {
-            out.writeStartArray();
+            out.writeStartObject();
+            out.writeArrayFieldStart("topics");
             for (TopicDescription topic : topics) {
                 write(out, topic);
             }
             out.writeEndArray();
+            out.writeEndObject();
         }
     }
 
@@ -421,7 +423,7 @@ final class TopicCommands implements Runnable {
         out.writeStartObject();
         out.writeStringField("name", topic.name());
         out.writeNumberField("id", topic.id());
-        out.writeNumberField("replication_factor", topic.replicationFactor());
+        out.writeNumberField("replicationFactor", topic.replicationFactor());
         out.writeObjectFieldStart("settings");
         for (Map.Entry<String, String> setting : topic.settings().entrySet()) {
             out.writeStringField(setting.getKey(), setting.getValue());
@@ -445,12 +447,12 @@ final class TopicCommands implements Runnable {
         out.writeNumberField("partition", partition.partition());
         OptionalInt leader = partition.leader();
         write(out, "leader", leader.isPresent() ? OptionalLong.of(leader.getAsInt()) : OptionalLong.empty());
-        out.writeNumberField("leader_term", partition.leaderTerm());
+        out.writeNumberField("leaderTerm", partition.leaderTerm());
         write(out, "replicas", partition.replicas());
-        write(out, "in_sync_replicas", partition.inSyncReplicas());
-        write(out, "earliest_offset", partition.logStartOffset());
-        write(out, "latest_offset", partition.highWatermark());
-        write(out, "size_bytes", partition.sizeBytes());
+        write(out, "inSyncReplicas", partition.inSyncReplicas());
+        write(out, "logStartOffset", partition.logStartOffset());
+        write(out, "highWatermark", partition.highWatermark());
+        write(out, "sizeBytes", partition.sizeBytes());
         out.writeEndObject();
     }
 

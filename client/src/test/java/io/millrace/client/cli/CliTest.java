@@ -104,8 +104,8 @@ class CliTest {
                 .anyMatch(line -> line.matches("1 +2 +1 +1,2,3 +1,2,3 +0 +0 +0"));
         assertThat(run("topic", "describe", "--json", "orders").out())
                 .startsWith(
-                        "{\"name\":\"orders\",\"id\":1,\"replication_factor\":3,\"settings\":{},\"partitions\":[{\"partition\":0,"
-                                + "\"leader\":1,\"leader_term\":1,\"replicas\":[1,2,3],");
+                        "{\"name\":\"orders\",\"id\":1,\"replicationFactor\":3,\"settings\":{},\"partitions\":[{\"partition\":0,"
+                                + "\"leader\":1,\"leaderTerm\":1,\"replicas\":[1,2,3],");
         assertThat(run("topic", "delete", "orders", "events").status()).isZero();
         assertThat(run("topic", "list").out()).isEmpty();
     }
@@ -152,7 +152,7 @@ class CliTest {
         assertThat(result.out().lines())
                 .anyMatch(line -> line.matches("1 +127.0.0.1:[0-9]+ +127.0.0.1:9192 +up, controller"))
                 .anyMatch(line -> line.matches("3 .* down"));
-        assertThat(run("cluster", "--json").out()).startsWith("{\"cluster_id\":\"fake\",\"controller_id\":1,");
+        assertThat(run("cluster", "--json").out()).startsWith("{\"clusterId\":\"fake\",\"controllerId\":1,");
     }
 
     @Test
@@ -308,8 +308,8 @@ class CliTest {
         assertThat(result.err()).contains("1 batch retried");
         assertThat(cluster.values("lines", 0)).containsExactly("a");
         assertThat(run("b\n".getBytes(UTF_8), "produce", "lines", "--json").out())
-                .isEqualTo("{\"topic\":\"lines\",\"records_acknowledged\":1,\"records_failed\":0,\"batches_retried\":0,"
-                        + "\"batches_possibly_duplicated\":0,\"records_possibly_duplicated\":0}\n");
+                .isEqualTo("{\"topic\":\"lines\",\"recordsAcknowledged\":1,\"recordsFailed\":0,\"batchesRetried\":0,"
+                        + "\"batchesPossiblyDuplicated\":0,\"recordsPossiblyDuplicated\":0}\n");
     }
 
     @Test
@@ -370,7 +370,7 @@ class CliTest {
         run("def\n".getBytes(UTF_8), "produce", "load", "--partition", "1");
         assertThat(run("bench", "load", "--read").out()).startsWith("3 records read in ");
         assertThat(run("bench", "load", "--read", "--any-replica", "--json").out())
-                .contains("\"records_read\":3,\"bytes_read\":6");
+                .contains("\"recordsRead\":3,\"bytesRead\":6");
     }
 
     @Test
@@ -398,9 +398,9 @@ class CliTest {
         assertThat(run("consume", "pairs", "-e", "--format", "json").out().lines())
                 .satisfiesExactly(
                         line -> assertThat(line)
-                                .matches("\\{\"topic\":\"pairs\",\"partition\":0,\"offset\":0,\"timestamp\":[0-9]+,"
+                                .matches("\\{\"topic\":\"pairs\",\"partition\":0,\"offset\":0,\"timestampMillis\":[0-9]+,"
                                         + "\"key\":\"k\",\"value\":\"v\"}"),
-                        line -> assertThat(line).endsWith("\"key\":null,\"value_base64\":\"/w==\"}"));
+                        line -> assertThat(line).endsWith("\"key\":null,\"valueBase64\":\"/w==\"}"));
         assertThat(run("consume", "pairs", "--format", "%q").status()).isEqualTo(2);
         assertThat(run("consume", "pairs", "--format", "xml").err()).contains("value, key-value, json or a template");
     }
