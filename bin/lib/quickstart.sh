@@ -232,6 +232,38 @@ cli() {
   MILLRACE_BOOTSTRAP="$(bootstrap)" "${CLI[@]}" "$@"
 }
 
+# The client addresses of the running brokers in a data directory. Empty if none is running.
+running_brokers() {
+  local data_dir="$1" dir id list=""
+  [ -n "$data_dir" ] || return 0
+  for dir in "$data_dir"/broker-*; do
+    id="${dir##*-}"
+    if running_pid "$id" >/dev/null; then list="$list,127.0.0.1:$(configured_port "$id" client)"; fi
+  done
+  echo "${list#,}"
+}
+
+# The recorded data directories that have a running broker, oldest first.
+running_quickstarts() {
+  local dir
+  [ -r "$QUICKSTARTS" ] || return 0
+  while IFS= read -r dir; do
+    [ -z "$(running_brokers "$dir")" ] || printf '%s\n' "$dir"
+  done <"$QUICKSTARTS"
+}
+
+# The CLI uses the oldest one, so that a second quickstart (a benchmark, for example) does not redirect it.
+default_quickstart() {
+  running_quickstarts | sed -n 1p
+}
+
+# Records this quickstart and drops stopped ones. In a read-only checkout, what_next prints --bootstrap instead.
+record_quickstart() {
+  local dirs
+  dirs="$({ running_quickstarts && printf '%s\n' "$data_dir"; } | awk '!seen[$0]++')"
+  printf '%s\n' "$dirs" 2>/dev/null >"$QUICKSTARTS" || true
+}
+
 sha256() {
   if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi | cut -d ' ' -f 1
 }
@@ -303,6 +335,7 @@ quickstart_start() {
       running_pid "$id" >/dev/null || start_broker "$id"
     done
   fi
+  record_quickstart
   wait_until_ready
   trap - INT TERM HUP
   if [ -n "$(cli topic list | grep -x "$TOPIC" || true)" ]; then
@@ -316,9 +349,12 @@ quickstart_start() {
 }
 
 what_next() {
-  local id option="" where=""
-  [ "$base_port" = 9092 ] || option=" --bootstrap 127.0.0.1:$base_port"
-  [ "$data_dir" = "$MILLRACE_HOME/data" ] || where=" --data-dir '$data_dir'"
+  local id option="" where="" millrace
+  millrace="$(printf %q "$0")"
+  if [ -n "${MILLRACE_BOOTSTRAP:-}" ] || [ "$(default_quickstart)" != "$data_dir" ]; then
+    option=" --bootstrap $(bootstrap)"
+  fi
+  [ "$data_dir" = "$MILLRACE_HOME/data" ] || where=" --data-dir $(printf %q "$data_dir")"
   echo
   echo "HTTP, on each broker:"
   for id in $BROKER_IDS; do
@@ -327,12 +363,12 @@ what_next() {
   cat <<EOF
 
 Try next:
-  bin/millrace consume $TOPIC --from-beginning --format '%o %v\\n'$option      (Ctrl-C ends it)
-  seq 200000 | bin/millrace produce $TOPIC$option
-  bin/millrace topic describe $TOPIC$option; kill -9 \$(cat '$(pid_file 1)'); bin/millrace topic describe $TOPIC$option
-  bin/millrace --help
+  $millrace consume $TOPIC --from-beginning --format '%o %v\\n'$option      # Ctrl-C ends it
+  seq 200000 | $millrace produce $TOPIC$option
+  $millrace topic describe $TOPIC$option; kill -9 \$(cat $(printf %q "$(pid_file 1)")); $millrace topic describe $TOPIC$option
+  $millrace --help
 
-Stop, keeping the data:  bin/millrace quickstart stop$where
+Stop, keeping the data:  $millrace quickstart stop$where
 EOF
 }
 

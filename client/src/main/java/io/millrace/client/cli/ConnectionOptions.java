@@ -26,8 +26,8 @@ final class ConnectionOptions {
     @Nullable @Option(
             names = {"-b", "--bootstrap"},
             paramLabel = "HOST:PORT[,HOST:PORT]",
-            description = "Brokers to ask first; any one of the cluster is enough. Default: $MILLRACE_BOOTSTRAP, or"
-                    + " localhost:9092.")
+            description = "Brokers to ask first; any one of the cluster is enough. Default: $MILLRACE_BOOTSTRAP,"
+                    + " then the brokers of a running quickstart, then localhost:9092.")
     private String bootstrap;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.

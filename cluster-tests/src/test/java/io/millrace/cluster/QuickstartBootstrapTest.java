@@ -1,0 +1,112 @@
+package io.millrace.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * The bootstrap addresses that {@code bin/millrace} passes to the CLI after a quickstart. The launcher is real; a shell
+ * script replaces {@code java}, so no port is opened. {@code .ci/run} runs the failover line against real brokers.
+ */
+class QuickstartBootstrapTest {
+    private static final String JAVA =
+            """
+            #!/usr/bin/env bash
+            case "$*" in
+              *broker.Main*) touch "$JAVA_HOME/$$.up"; while sleep 1; do :; done ;;
+              *wait-ready*)
+                for a; do
+                  case "$a" in *,*,*) until [ -f "$JAVA_HOME/${a##*,}.up" ]; do sleep 0.05; done ;; esac
+                done ;;
+              *--json) echo '{"highWatermark":0}' ;;
+              *'describe quickstart --bootstrap'*) echo "${!#}" ;;
+              *'describe quickstart') echo "${MILLRACE_BOOTSTRAP:-none}" ;;
+            esac
+            """;
+    private static final String DESCRIBE = "bin/millrace topic describe quickstart";
+    private static final String FIRST = "127.0.0.1:701,127.0.0.1:702,127.0.0.1:703";
+    private static final String SECOND = "127.0.0.1:801,127.0.0.1:802,127.0.0.1:803";
+
+    @SuppressWarnings("NullAway.Init") // Set by JUnit.
+    @TempDir
+    private Path home;
+
+    @BeforeEach
+    void copyTheLauncher() throws IOException {
+        Path checkout = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")));
+        for (String directory : List.of("bin/lib", "jdk/bin", "target")) {
+            Files.createDirectories(home.resolve(directory));
+        }
+        for (String script : List.of("bin/millrace", "bin/lib/quickstart.sh")) {
+            Files.copy(checkout.resolve(script), home.resolve(script), StandardCopyOption.COPY_ATTRIBUTES);
+        }
+        for (String empty : List.of("README.md", "target/broker.jsa", "target/cli.jsa")) {
+            Files.createFile(home.resolve(empty));
+        }
+        Path java = Files.writeString(home.resolve("jdk/bin/java"), JAVA);
+        assertThat(java.toFile().setExecutable(true)).isTrue();
+    }
+
+    @AfterEach
+    void stopBrokers() throws Exception {
+        shell("for dir in *data; do bin/millrace quickstart stop --data-dir \"$dir\"; done");
+    }
+
+    @Test
+    void theCliUsesAllBrokersOfARunningQuickstart() throws Exception {
+        List<String> printed = quickstart("user's data", 701);
+
+        assertThat(shell(DESCRIBE)).containsExactly(FIRST);
+        assertThat(shell("MILLRACE_BOOTSTRAP=other:1 " + DESCRIBE)).containsExactly("other:1");
+        assertThat(shell(line(printed, "kill -9")))
+                .hasSize(2)
+                .allMatch(addresses -> addresses.endsWith("127.0.0.1:702,127.0.0.1:703"));
+
+        shell(line(printed, "quickstart stop").replace("Stop, keeping the data:", ""));
+        assertThat(shell(DESCRIBE)).containsExactly("none");
+    }
+
+    @Test
+    void aSecondQuickstartDoesNotRedirectTheCli() throws Exception {
+        quickstart("data", 701);
+        List<String> printed = quickstart("second-data", 801);
+
+        assertThat(shell(DESCRIBE)).containsExactly(FIRST);
+        assertThat(shell(line(printed, "kill -9"))).containsExactly(SECOND, SECOND);
+
+        shell("bin/millrace quickstart stop");
+        assertThat(shell(DESCRIBE)).containsExactly("127.0.0.1:802,127.0.0.1:803");
+    }
+
+    private List<String> quickstart(String dataDir, int basePort) throws Exception {
+        return shell("bin/millrace quickstart --data-dir \"%s\" --base-port %d --http-base-port %d --cluster-base-port %d"
+                .formatted(dataDir, basePort, basePort + 10, basePort + 20));
+    }
+
+    private static String line(List<String> lines, String part) {
+        return lines.stream().filter(line -> line.contains(part)).findFirst().orElseThrow();
+    }
+
+    private List<String> shell(String command) throws Exception {
+        Path output = Files.createTempFile(home, "output", ".txt");
+        ProcessBuilder builder = new ProcessBuilder("bash", "-ec", command)
+                .directory(home.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(output.toFile());
+        builder.environment().keySet().removeIf(name -> name.startsWith("MILLRACE_"));
+        builder.environment().put("MILLRACE_SKIP_BUILD", "1");
+        builder.environment().put("JAVA_HOME", home.resolve("jdk").toString());
+        int exitCode = ProcessCluster.awaitExit(builder.start());
+        assertThat(exitCode).as("%s%n%s", command, Files.readString(output)).isZero();
+        return Files.readAllLines(output);
+    }
+}
