@@ -383,7 +383,7 @@ public final class FakeBroker {
             answer(observer, () -> {
                 ListBrokersResponse.Builder listed = ListBrokersResponse.newBuilder();
                 cluster.metadata(id, List.of()).getBrokersList().forEach(broker -> listed.addBrokersBuilder()
-                        .setBrokerId(broker));
+                        .setBroker(broker));
                 return listed.build();
             });
         }

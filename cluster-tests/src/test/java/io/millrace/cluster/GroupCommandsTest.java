@@ -32,7 +32,8 @@ class GroupCommandsTest {
             Process member = cluster.spawn(output, "consume", "work", "--group", "workers", "--format", "%p %o\\n");
             ProcessCluster.await("all is handled", () -> lines(output).size() == RECORDS);
 
-            JsonNode groups = json(cluster.administer("group", "list", "--json")).path("groups");
+            JsonNode groups =
+                    json(cluster.administer("group", "list", "--json")).path("groups");
             assertThat(groups).hasSize(1);
             assertThat(groups.get(0).path("group").asText()).isEqualTo("workers");
             assertThat(groups.get(0).path("members").asInt()).isEqualTo(1);
@@ -68,7 +69,8 @@ class GroupCommandsTest {
 
             assertThat(cluster.administer("group", "delete", "workers").exitCode())
                     .isZero();
-            assertThat(json(cluster.administer("group", "list", "--json")).path("groups")).isEmpty();
+            assertThat(json(cluster.administer("group", "list", "--json")).path("groups"))
+                    .isEmpty();
             assertThat(cluster.administer("group", "delete", "workers").exitCode())
                     .isNotZero();
             assertThat(cluster.administer("group", "delete", "workers", "--if-exists")

@@ -88,8 +88,9 @@ class QuickstartBootstrapTest {
     }
 
     private List<String> quickstart(String dataDir, int basePort) throws Exception {
-        return shell("bin/millrace quickstart --data-dir \"%s\" --base-port %d --http-base-port %d --cluster-base-port %d"
-                .formatted(dataDir, basePort, basePort + 10, basePort + 20));
+        return shell(
+                "bin/millrace quickstart --data-dir \"%s\" --base-port %d --http-base-port %d --cluster-base-port %d"
+                        .formatted(dataDir, basePort, basePort + 10, basePort + 20));
     }
 
     private static String line(List<String> lines, String part) {

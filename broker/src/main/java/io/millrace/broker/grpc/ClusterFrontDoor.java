@@ -1,7 +1,6 @@
 package io.millrace.broker.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.protocol.Version;
 import io.millrace.broker.disk.DiskReport;
 import io.millrace.broker.disk.DiskReserve;
 import io.millrace.broker.health.Health;
@@ -10,6 +9,7 @@ import io.millrace.broker.routing.LeaderView;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
+import io.millrace.protocol.Version;
 import io.millrace.protocol.v1.ClusterServicePowerApi;
 import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.protocol.v1.GetHealthResponse;

@@ -1,5 +1,6 @@
 package io.millrace.broker.grpc;
 
+import io.millrace.broker.ReplicationWarnings;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.MoveUnderWay;
@@ -23,7 +24,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import io.millrace.broker.ReplicationWarnings;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 

@@ -108,7 +108,11 @@ final class Pages {
      * @param leader as this broker knows it
      */
     record Partition(
-            int partition, List<Integer> replicas, Optional<List<Integer>> target, OptionalInt leader, long leaderTerm) {}
+            int partition,
+            List<Integer> replicas,
+            Optional<List<Integer>> target,
+            OptionalInt leader,
+            long leaderTerm) {}
 
     /**
      * @param leader where the other fields are from; empty if no leader answered, and then they are those of the replica with

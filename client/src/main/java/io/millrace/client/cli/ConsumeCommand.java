@@ -6,6 +6,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.MillraceException;
 import io.millrace.client.OffsetRange;
 import io.millrace.client.PartitionReader;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -14,12 +15,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
-import io.millrace.protocol.TopicPartition;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -133,7 +133,8 @@ final class ConsumeCommand implements Runnable {
         RecordFormat recordFormat = parseFormat();
         try (MillraceClient client = connection.client(console)) {
             if (group != null) {
-                new GroupPrinter(console, recordFormat, topic.name(), remaining()).run(client, group, untilEnd ? offsetRanges(client) : null);
+                new GroupPrinter(console, recordFormat, topic.name(), remaining())
+                        .run(client, group, untilEnd ? offsetRanges(client) : null);
             } else {
                 new Printer(recordFormat, open(client, start)).run();
             }
@@ -157,8 +158,7 @@ final class ConsumeCommand implements Runnable {
         if (fromTimestamp != null && (fromBeginning || offset != null)) {
             throw usage("--from-timestamp contradicts --from-beginning and --offset");
         }
-        if (group != null
-                && (fromBeginning || offset != null || fromTimestamp != null || !partitions.isEmpty())) {
+        if (group != null && (fromBeginning || offset != null || fromTimestamp != null || !partitions.isEmpty())) {
             throw usage("with --group, the group says what is read and from where: none of --partition, --offset,"
                     + " --from-beginning and --from-timestamp");
         }
@@ -222,7 +222,8 @@ final class ConsumeCommand implements Runnable {
     }
 
     private Map<TopicPartition, OffsetRange> offsetRanges(MillraceClient client) {
-        Map<TopicPartition, CompletableFuture<OffsetRange>> requests = IntStream.range(0, client.partitions(topic.name()))
+        Map<TopicPartition, CompletableFuture<OffsetRange>> requests = IntStream.range(
+                        0, client.partitions(topic.name()))
                 .mapToObj(number -> client.reader(topic.name(), number))
                 .collect(Collectors.toMap(PartitionReader::partition, PartitionReader::offsets));
         return requests.entrySet().stream()

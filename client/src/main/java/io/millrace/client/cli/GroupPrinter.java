@@ -5,6 +5,8 @@ import io.millrace.client.ConsumerRecord;
 import io.millrace.client.ConsumerSettings;
 import io.millrace.client.GroupSettings;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.OffsetRange;
+import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.StoredRecord;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
@@ -12,11 +14,9 @@ import java.io.OutputStream;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import io.millrace.client.OffsetRange;
-import io.millrace.protocol.TopicPartition;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** Prints what a member of a group is given, and commits what is printed. */
 final class GroupPrinter {
@@ -88,7 +88,9 @@ final class GroupPrinter {
                 }
                 return;
             }
-            print(consumer, consumer.poll(POLL_UNTIL_END).stream().filter(end::includes).toList());
+            print(
+                    consumer,
+                    consumer.poll(POLL_UNTIL_END).stream().filter(end::includes).toList());
         }
     }
 

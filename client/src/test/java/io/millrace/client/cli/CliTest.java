@@ -398,8 +398,9 @@ class CliTest {
         assertThat(run("consume", "pairs", "-e", "--format", "json").out().lines())
                 .satisfiesExactly(
                         line -> assertThat(line)
-                                .matches("\\{\"topic\":\"pairs\",\"partition\":0,\"offset\":0,\"timestampMillis\":[0-9]+,"
-                                        + "\"key\":\"k\",\"value\":\"v\"}"),
+                                .matches(
+                                        "\\{\"topic\":\"pairs\",\"partition\":0,\"offset\":0,\"timestampMillis\":[0-9]+,"
+                                                + "\"key\":\"k\",\"value\":\"v\"}"),
                         line -> assertThat(line).endsWith("\"key\":null,\"valueBase64\":\"/w==\"}"));
         assertThat(run("consume", "pairs", "--format", "%q").status()).isEqualTo(2);
         assertThat(run("consume", "pairs", "--format", "xml").err()).contains("value, key-value, json or a template");
@@ -579,7 +580,7 @@ class CliTest {
             {"consume", "x", "--from-beginning", "--offset", "1"},
             {"consume", "x", "--from-timestamp", "yesterday"},
             {"consume", "x", "--from-timestamp", "1", "--offset", "1"},
-            {"consume", "x", "--group", "g", "--until-end"},
+            {"consume", "x", "--group", "g", "--from-beginning"},
             {"consume", "a/b"},
             {"topic", "create", "x", "--replication-factor", "0"},
             {"topic", "create", "x", "--assign", "1=1"},

@@ -224,9 +224,7 @@ class MoveCommandsTest {
                         new ReplicaPlan.BrokerShare(
                                 2, new ReplicaPlan.Held(1, 0, MIB, 9 * MIB, 1.5), new ReplicaPlan.Held(0, 0, 0, 0, 0)),
                         new ReplicaPlan.BrokerShare(
-                                3,
-                                new ReplicaPlan.Held(0, 0, 0, 0, 0),
-                                new ReplicaPlan.Held(1, 0, MIB, 9 * MIB, 1.5))),
+                                3, new ReplicaPlan.Held(0, 0, 0, 0, 0), new ReplicaPlan.Held(1, 0, MIB, 9 * MIB, 1.5))),
                 List.of());
         assertThat(MovePrinter.plan(plan, true))
                 .isEqualTo(

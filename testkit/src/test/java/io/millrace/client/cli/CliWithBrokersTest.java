@@ -158,9 +158,14 @@ class CliWithBrokersTest {
                 "bench json --rate 10 --warm-up 1ms --duration 100ms");
         assertThat(commandsWithJsonOption(MillraceCli.commandLine(Console.ofProcess())))
                 .allMatch(name -> commands.stream().anyMatch(command -> ("millrace " + command).startsWith(name)));
-        JsonNode paths = new YAMLMapper().readTree(get(1, "/api/v1/openapi.yaml")).path("paths");
+        JsonNode paths =
+                new YAMLMapper().readTree(get(1, "/api/v1/openapi.yaml")).path("paths");
 
-        try (Consumer unused = memberThatNeverCommits("json", "json")) {
+        try (Consumer member = memberThatNeverCommits("json", "json")) {
+            assertThat(cliJson("group describe json --json")
+                            .at("/members/0/memberId")
+                            .asText())
+                    .isEqualTo(member.memberId().orElseThrow());
             for (String command : commands) {
                 convention.check(command, cliJson(command + " --json"));
             }
@@ -174,12 +179,12 @@ class CliWithBrokersTest {
         }
         convention.check("consume", cliJson("consume json --until-end -n 1 --format json"));
         Map<String, String> requests = Map.of(
-                        "create-topic", "{\"name\": \"error\", \"partitions\": 1, \"replicationFactor\": 9}",
-                        "alter-topic", "{\"name\": \"json\", \"settings\": {\"retention.bytes\": \"-1\"}}",
-                        "rebalance-leaders", "{\"dryRun\": true}",
-                        "rebalance-replicas", "{\"dryRun\": true}",
-                        "reassign-partitions", "{\"topic\": {\"topic\": \"json\", \"replicationFactor\": 1}, \"dryRun\": true}",
-                        "reset-offsets", "{\"group\": \"json\", \"earliest\": true, \"dryRun\": true}");
+                "create-topic", "{\"name\": \"error\", \"partitions\": 1, \"replicationFactor\": 9}",
+                "alter-topic", "{\"name\": \"json\", \"settings\": {\"retention.bytes\": \"-1\"}}",
+                "rebalance-leaders", "{\"dryRun\": true}",
+                "rebalance-replicas", "{\"dryRun\": true}",
+                "reassign-partitions", "{\"topic\": {\"topic\": \"json\", \"replicationFactor\": 1}, \"dryRun\": true}",
+                "reset-offsets", "{\"group\": \"json\", \"earliest\": true, \"dryRun\": true}");
         for (Map.Entry<String, String> request : requests.entrySet()) {
             convention.check(request.getKey(), post(request.getKey(), request.getValue()));
         }
@@ -188,9 +193,11 @@ class CliWithBrokersTest {
         }
         assertThat(convention.violations()).isEmpty();
 
-        for (JsonNode topic : List.of(cliJson("topic describe json --json"), JSON.readTree(get(1, "/api/v1/topics/json")))) {
+        for (JsonNode topic :
+                List.of(cliJson("topic describe json --json"), JSON.readTree(get(1, "/api/v1/topics/json")))) {
             assertThat(fieldNames(topic)).containsAll(fieldNames(created.path("topic")));
-            assertThat(fieldNames(topic.at("/partitions/0"))).containsAll(fieldNames(created.at("/topic/partitions/0")));
+            assertThat(fieldNames(topic.at("/partitions/0")))
+                    .containsAll(fieldNames(created.at("/topic/partitions/0")));
             assertThat(topic.path("id")).isEqualTo(created.at("/topic/id"));
         }
     }
@@ -255,7 +262,8 @@ class CliWithBrokersTest {
     }
 
     private static String get(int broker, String path) throws Exception {
-        HttpRequest request = HttpRequest.newBuilder(cluster.http(broker).resolve(path)).build();
+        HttpRequest request =
+                HttpRequest.newBuilder(cluster.http(broker).resolve(path)).build();
         return HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body();
     }
 
@@ -264,6 +272,7 @@ class CliWithBrokersTest {
                 .header("Content-Type", "application/json")
                 .POST(HttpRequest.BodyPublishers.ofString(body))
                 .build();
-        return JSON.readTree(HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body());
+        return JSON.readTree(
+                HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body());
     }
 }
