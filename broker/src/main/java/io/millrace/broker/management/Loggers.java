@@ -70,8 +70,10 @@ final class Loggers {
     }
 
     private static LoggerContext context() {
-        if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
-            return context;
+        // Compared by name: an embedded broker may run without Logback, and a NoClassDefFoundError stops the broker.
+        Object factory = LoggerFactory.getILoggerFactory();
+        if (factory.getClass().getName().equals("ch.qos.logback.classic.LoggerContext")) {
+            return (LoggerContext) factory;
         }
         throw new Errors.Refused(501, "NOT_SUPPORTED", "this process logs with something else than Logback");
     }
