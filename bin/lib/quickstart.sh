@@ -360,12 +360,14 @@ what_next() {
   for id in $BROKER_IDS; do
     echo "  http://127.0.0.1:$(http_port "$id")/ready   /cluster/members   /api/v1/brokers   /api/v1/topics"
   done
+  # A write waits for the new leader. Until the election, 'describe' would still show the killed broker.
+  local describe="$millrace topic describe $TOPIC$option" write="echo hello | $millrace produce $TOPIC$option"
   cat <<EOF
 
 Try next:
   $millrace consume $TOPIC --from-beginning --format '%o %v\\n'$option      # Ctrl-C ends it
   seq 200000 | $millrace produce $TOPIC$option
-  $millrace topic describe $TOPIC$option; kill -9 \$(cat $(printf %q "$(pid_file 1)")); $millrace topic describe $TOPIC$option
+  $describe; kill -9 \$(cat $(printf %q "$(pid_file 1)")); $write; $describe
   $millrace --help
 
 Stop, keeping the data:  $millrace quickstart stop$where

@@ -27,7 +27,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 
 /**
- * The administrative calls of the gRPC API for who speaks JSON: the same messages in protobuf's JSON, through the same services, so
+ * The administrative calls of the gRPC API for who speaks JSON: the same messages as JSON, through the same services, so
  * with the same checks. A call that is to be there as well gets a line in {@link #over}, and its page in {@code openapi.yaml}.
  */
 public final class JsonActions {

@@ -747,7 +747,7 @@ components:
     ReplicationFactor:
       type: integer
       minimum: 1
-      description: The smallest number of replicas that any partition has now. Partitions can differ after a reassignment
+      description: The smallest number of replicas that any partition has now; reassignments can make them differ
     Warnings:
       type: array
       items: {type: string}
