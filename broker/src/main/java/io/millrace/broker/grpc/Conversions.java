@@ -1,5 +1,6 @@
 package io.millrace.broker.grpc;
 
+import io.millrace.broker.ReplicationWarnings;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionKey;
@@ -21,7 +22,8 @@ final class Conversions {
                 .setName(topic.name())
                 .setId(topic.id())
                 .setUuid(topic.uuid().toString())
-                .setReplicationFactor(topic.replicationFactor())
+                .setReplicationFactor(topic.effectiveReplicationFactor())
+                .addAllWarnings(ReplicationWarnings.of(topic))
                 .putAllSettings(TopicSettings.of(topic.settings()).toMap());
         for (int number = 0; number < topic.partitionCount(); number++) {
             Partition.Builder partition =

@@ -1,5 +1,6 @@
 package io.millrace.broker.grpc;
 
+import io.millrace.broker.ReplicationWarnings;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.MoveUnderWay;
@@ -32,6 +33,7 @@ final class MoveConversions {
     static MovePlan plan(ControllerReply.MovePlan plan) {
         MovePlan.Builder told = MovePlan.newBuilder().addAllBrokers(shares(plan.before(), plan.after()));
         plan.moves().forEach(move -> told.addMoves(move(move)));
+        told.addAllWarnings(ReplicationWarnings.of(plan.moves()));
         plan.before().forEach((broker, share) -> told.putReplicasBefore(broker, share.replicas()));
         plan.after().forEach((broker, share) -> told.putReplicasAfter(broker, share.replicas()));
         return told.build();
@@ -50,7 +52,7 @@ final class MoveConversions {
             Map<Integer, ReplicaBalancer.Share> before, Map<Integer, ReplicaBalancer.Share> after) {
         return before.entrySet().stream()
                 .map(share -> ReplicaShare.newBuilder()
-                        .setBroker(share.getKey())
+                        .setBrokerId(share.getKey())
                         .setBefore(held(share.getValue()))
                         .setAfter(held(after.getOrDefault(share.getKey(), share.getValue())))
                         .build())

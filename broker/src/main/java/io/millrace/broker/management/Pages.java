@@ -2,6 +2,7 @@ package io.millrace.broker.management;
 
 import io.millrace.broker.Failure;
 import io.millrace.broker.Readiness;
+import io.millrace.broker.ReplicationWarnings;
 import io.millrace.broker.disk.DiskReport;
 import io.millrace.broker.group.Groups;
 import io.millrace.broker.group.state.Committed;
@@ -72,7 +73,7 @@ final class Pages {
         }
     }
 
-    record Brokers(Optional<String> clusterId, int self, OptionalInt controller, List<Broker> brokers) {}
+    record Brokers(Optional<String> clusterId, int brokerId, OptionalInt controllerId, List<Broker> brokers) {}
 
     /**
      * @param capacityPercent what it can carry, beside others
@@ -91,7 +92,8 @@ final class Pages {
             long id,
             int replicationFactor,
             SortedMap<String, String> settings,
-            List<Partition> partitions) {}
+            List<Partition> partitions,
+            List<String> warnings) {}
 
     /**
      * What a topic takes on disks.
@@ -106,7 +108,11 @@ final class Pages {
      * @param leader as this broker knows it
      */
     record Partition(
-            int partition, List<Integer> replicas, Optional<List<Integer>> target, OptionalInt leader, long term) {}
+            int partition,
+            List<Integer> replicas,
+            Optional<List<Integer>> target,
+            OptionalInt leader,
+            long leaderTerm) {}
 
     /**
      * @param leader where the other fields are from; empty if no leader answered, and then they are those of the replica with
@@ -413,9 +419,10 @@ final class Pages {
         return new Topic(
                 topic.name(),
                 topic.id(),
-                topic.replicationFactor(),
+                topic.effectiveReplicationFactor(),
                 TopicSettings.of(topic.settings()).toMap(),
-                partitions);
+                partitions,
+                ReplicationWarnings.of(topic));
     }
 
     private TopicMetadata find(String name) {

@@ -43,7 +43,8 @@ final class TopicCommands implements Runnable {
 
     private static final String SETTINGS = " flush.policy: commit (default), interval or os;"
             + " flush.interval.ms: with interval, default 1000. retention.ms, retention.bytes: how long, and how"
-            + " much of it for each replica of a partition, is kept; default: as the brokers are configured."
+            + " much of it for each replica of a partition, is kept; -1: unlimited;"
+            + " default: as the brokers are configured."
             + " max.message.bytes: the largest record; default: as the brokers are configured."
             + " compression.types: those of none, gzip, snappy, lz4, zstd that it takes, separated by commas;"
             + " default: all. compression.type, compression.threshold.bytes: the codec for plain records that a broker"
@@ -142,6 +143,7 @@ final class TopicCommands implements Runnable {
                                         + Text.count(created.partitions().size(), "partition", "partitions")
                                         + ", replication factor "
                                         + created.replicationFactor() + "\n");
+                console.warn(created.warnings());
             } catch (MillraceException e) {
                 if (!ifNotExists || e.reason() != FailureReason.TOPIC_ALREADY_EXISTS) {
                     throw e;
@@ -177,11 +179,13 @@ final class TopicCommands implements Runnable {
         }
 
         private static void writeAll(JsonGenerator out, List<TopicDescription> topics) throws IOException {
-            out.writeStartArray();
+            out.writeStartObject();
+            out.writeArrayFieldStart("topics");
             for (TopicDescription topic : topics) {
                 write(out, topic);
             }
             out.writeEndArray();
+            out.writeEndObject();
         }
     }
 
@@ -205,6 +209,7 @@ final class TopicCommands implements Runnable {
         void run(MillraceClient client) {
             TopicDescription found = client.admin().describeTopic(topic);
             console.print(json ? Json.line(out -> write(out, found)) : table(found));
+            console.warn(found.warnings());
         }
 
         private static String table(TopicDescription topic) {
@@ -222,9 +227,19 @@ final class TopicCommands implements Runnable {
                         known(partition.sizeBytes()));
             }
             String settings = told(topic.settings());
-            return topic.name() + " (id " + topic.id() + "), replication factor " + topic.replicationFactor() + "\n"
+            return topic.name() + " (id " + topic.id() + "), replication factor " + replicationFactor(topic) + "\n"
                     + (settings.isEmpty() ? "" : settings + "\n")
                     + table;
+        }
+
+        /** Returns {@code 3}, or {@code 2 to 3} if the partitions differ. */
+        private static String replicationFactor(TopicDescription topic) {
+            int min = topic.replicationFactor();
+            int max = topic.partitions().stream()
+                    .mapToInt(partition -> partition.replicas().size())
+                    .max()
+                    .orElse(min);
+            return max > min ? min + " to " + max : Integer.toString(min);
         }
 
         private static String known(OptionalLong value) {
@@ -305,6 +320,7 @@ final class TopicCommands implements Runnable {
                             : "altered " + topic + ": "
                                     + Text.count(altered.partitions().size(), "partition", "partitions") + ", "
                                     + told(altered.settings()) + "\n");
+            console.warn(altered.warnings());
         }
     }
 
@@ -410,7 +426,7 @@ final class TopicCommands implements Runnable {
         out.writeStartObject();
         out.writeStringField("name", topic.name());
         out.writeNumberField("id", topic.id());
-        out.writeNumberField("replication_factor", topic.replicationFactor());
+        out.writeNumberField("replicationFactor", topic.replicationFactor());
         out.writeObjectFieldStart("settings");
         for (Map.Entry<String, String> setting : topic.settings().entrySet()) {
             out.writeStringField(setting.getKey(), setting.getValue());
@@ -421,6 +437,11 @@ final class TopicCommands implements Runnable {
             write(out, partition);
         }
         out.writeEndArray();
+        out.writeArrayFieldStart("warnings");
+        for (String warning : topic.warnings()) {
+            out.writeString(warning);
+        }
+        out.writeEndArray();
         out.writeEndObject();
     }
 
@@ -429,12 +450,12 @@ final class TopicCommands implements Runnable {
         out.writeNumberField("partition", partition.partition());
         OptionalInt leader = partition.leader();
         write(out, "leader", leader.isPresent() ? OptionalLong.of(leader.getAsInt()) : OptionalLong.empty());
-        out.writeNumberField("leader_term", partition.leaderTerm());
+        out.writeNumberField("leaderTerm", partition.leaderTerm());
         write(out, "replicas", partition.replicas());
-        write(out, "in_sync_replicas", partition.inSyncReplicas());
-        write(out, "earliest_offset", partition.logStartOffset());
-        write(out, "latest_offset", partition.highWatermark());
-        write(out, "size_bytes", partition.sizeBytes());
+        write(out, "inSyncReplicas", partition.inSyncReplicas());
+        write(out, "logStartOffset", partition.logStartOffset());
+        write(out, "highWatermark", partition.highWatermark());
+        write(out, "sizeBytes", partition.sizeBytes());
         out.writeEndObject();
     }
 

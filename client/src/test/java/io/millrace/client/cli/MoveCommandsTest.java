@@ -65,7 +65,12 @@ class MoveCommandsTest {
     void aBrokerIsANumber() {
         assertThat(errorOf("broker", "drain")).contains("BROKER");
         assertThat(errorOf("broker", "drain", "three")).contains("three");
-        assertThat(errorOf("broker")).contains("run by the launcher");
+    }
+
+    @Test
+    void brokerWithoutASubcommandPrintsHelp() {
+        assertThat(errorOf("broker")).contains("Usage: millrace broker", "start", "list", "drain");
+        assertThat(errorOf("broker", "start")).contains("run by the launcher: bin/millrace broker start");
     }
 
     @Test
@@ -219,9 +224,8 @@ class MoveCommandsTest {
                         new ReplicaPlan.BrokerShare(
                                 2, new ReplicaPlan.Held(1, 0, MIB, 9 * MIB, 1.5), new ReplicaPlan.Held(0, 0, 0, 0, 0)),
                         new ReplicaPlan.BrokerShare(
-                                3,
-                                new ReplicaPlan.Held(0, 0, 0, 0, 0),
-                                new ReplicaPlan.Held(1, 0, MIB, 9 * MIB, 1.5))));
+                                3, new ReplicaPlan.Held(0, 0, 0, 0, 0), new ReplicaPlan.Held(1, 0, MIB, 9 * MIB, 1.5))),
+                List.of());
         assertThat(MovePrinter.plan(plan, true))
                 .isEqualTo(
                         """

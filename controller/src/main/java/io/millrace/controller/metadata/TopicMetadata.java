@@ -18,6 +18,8 @@ import java.util.stream.IntStream;
  *
  * @param id the index of the log entry that created it: a compact key that is unique within this cluster
  * @param uuid the topic's identity: random, and so unique across clusters (KIP-516)
+ * @param replicationFactor the replica count that all partitions last had in common; see {@link
+ *     #effectiveReplicationFactor}
  * @param partitions for each partition, in order, the brokers that hold a replica, the preferred leader first
  * @param settings as they were given; {@link TopicSettings} says what they mean
  * @param grown where partitions were added later: the first of them, and the index of the log entry that did it
@@ -120,6 +122,11 @@ public record TopicMetadata(
     /** The brokers that hold it, or will when nothing is left to be moved; the preferred leader first. */
     public List<Integer> wanted(int partition) {
         return target(partition).orElseGet(() -> replicas(partition));
+    }
+
+    /** The replication factor that APIs report: the smallest number of replicas that any partition has now. */
+    public int effectiveReplicationFactor() {
+        return partitions.stream().mapToInt(List::size).min().orElse(replicationFactor);
     }
 
     /** How many replicas a partition gets that is added now: as many as all others, when nothing is left to be moved. */
