@@ -1,20 +1,21 @@
-# Sourced by bin/millrace: three brokers on this machine, a file through them and back.
+# Sourced by bin/millrace: a cluster on this machine, a file through them and back.
 # shellcheck shell=bash disable=SC2154 # MILLRACE_HOME, JAVA, BROKER and CLI come from bin/millrace.
 
-BROKER_IDS="1 2 3"
+BROKERS_MAX=5
 TOPIC=quickstart
 
 quickstart_usage() {
   cat <<EOF
 Usage: millrace quickstart [start|status|stop] [OPTION...]
 
-start (the default): starts three brokers on 127.0.0.1, pipes a file through a replicated topic and prints what came
+start (the default): starts brokers on 127.0.0.1, pipes a file through a replicated topic and prints what came
 back. Started again, it finds the data. 'stop' stops them and keeps the data; 'status' says what is running.
 
+  --brokers N            1 to $BROKERS_MAX; default: as many as the data directory has, or 3. A larger N grows the cluster
   --file FILE            the file to pipe through; default: README.md of Millrace
   --data-dir DIR         where data, configuration and logs go; default: data in Millrace's directory
-  --base-port N          client ports N, N+1, N+2; default: 9092      (\$MILLRACE_QUICKSTART_BASE_PORT)
-  --http-base-port N     HTTP ports N, N+1, N+2; default: 9192        (\$MILLRACE_QUICKSTART_HTTP_BASE_PORT)
+  --base-port N          client ports N, N+1, ...; default: 9092      (\$MILLRACE_QUICKSTART_BASE_PORT)
+  --http-base-port N     HTTP ports N, N+1, ...; default: 9192        (\$MILLRACE_QUICKSTART_HTTP_BASE_PORT)
   --cluster-base-port N  ports between brokers; default: 9292         (\$MILLRACE_QUICKSTART_CLUSTER_BASE_PORT)
   --timeout TIME         how long to wait until the cluster is ready; default: 120s
 EOF
@@ -35,6 +36,29 @@ config_file() { echo "$(broker_dir "$1")/broker.conf"; }
 pid_file() { echo "$(broker_dir "$1")/broker.pid"; }
 log_file() { echo "$(broker_dir "$1")/broker.log"; }
 console_file() { echo "$(broker_dir "$1")/console.log"; }
+
+# The number of brokers that the data directory was last started with; 0 if it is new.
+existing_brokers() {
+  local count=0
+  while [ -f "$(config_file $((count + 1)))" ]; do count=$((count + 1)); done
+  echo "$count"
+}
+
+# The voters that the cluster was bootstrapped with. That setting must not change; the controller promotes new brokers.
+initial_voters() {
+  if [ "$existing" -gt 0 ]; then
+    sed -n 's/^ *metadata-voters = //p' "$(config_file 1)"
+  elif [ "$brokers" -ge 3 ]; then
+    echo "[1, 2, 3]"
+  else
+    echo "[1]"
+  fi
+}
+
+# Not 2: two replicas tolerate no more failures than one.
+replication_factor() {
+  if [ "$brokers" -ge 3 ]; then echo 3; else echo 1; fi
+}
 
 bootstrap() {
   local id list=""
@@ -117,7 +141,7 @@ millrace {
     host = "127.0.0.1"
     port = $(cluster_port "$id")
     seeds = [${seeds#, }]
-    metadata-voters = [1, 2, 3]
+    metadata-voters = $voters
   }
   client { host = "127.0.0.1", port = $(client_port "$id") }
   http { host = "127.0.0.1", port = $(http_port "$id") }
@@ -142,7 +166,7 @@ millrace {
   data-dir = $(quoted "$dir/data")
   cluster {
     name = "class-archive", host = "127.0.0.1", port = $(cluster_port 1)
-    seeds = ["127.0.0.1:$(http_port 1)"], metadata-voters = [1]
+    seeds = ["127.0.0.1:$(http_port 1)"], metadata-voters = [1], bootstrap-delay = 0
   }
   client { host = "127.0.0.1", port = $(client_port 1) }
   http { host = "127.0.0.1", port = $(http_port 1) }
@@ -319,13 +343,14 @@ quickstart_start() {
   find_java
   build_if_needed
   broker_command
-  local id running
+  local id running voters
   running="$(running_count)"
+  voters="$(initial_voters)"
   check_ports
   mkdir -p "$data_dir"
   # As Java sees it, and the same for every way to say it: stop finds the processes by it.
   data_dir="$(cd "$data_dir" && pwd -P)"
-  if [ "$running" -eq 3 ]; then
+  if [ "$running" -eq "$brokers" ]; then
     echo "already running, with data in $data_dir"
   else
     make_archive
@@ -340,21 +365,37 @@ quickstart_start() {
   trap - INT TERM HUP
   if [ -n "$(cli topic list | grep -x "$TOPIC" || true)" ]; then
     echo "topic '$TOPIC' exists, with the records of earlier runs"
+    if [ "$existing" -lt 3 ] && [ "$brokers" -ge 3 ]; then make_fault_tolerant; fi
   else
     # One partition, so that the file comes back in its order.
-    cli topic create "$TOPIC" --partitions 1 --replication-factor 3 --if-not-exists
+    cli topic create "$TOPIC" --partitions 1 --replication-factor "$(replication_factor)" --if-not-exists
   fi
   pipe_file
   what_next
 }
 
+# After growing to three brokers. The controller promotes voters by itself, but leaves users' topics as they are.
+make_fault_tolerant() {
+  local tries=0
+  echo "\$ millrace topic reassign $TOPIC --replication-factor 3"
+  cli topic reassign "$TOPIC" --replication-factor 3
+  until [ "$(cli cluster voters list | grep -c ' voter ')" -ge 3 ] || [ "$tries" -ge 20 ]; do
+    tries=$((tries + 1))
+  done
+  echo "\$ millrace cluster voters list"
+  cli cluster voters list
+}
+
 what_next() {
-  local id option="" where="" millrace
+  local id option="" where="" ports="" millrace
   millrace="$(printf %q "$0")"
   if [ -n "${MILLRACE_BOOTSTRAP:-}" ] || [ "$(default_quickstart)" != "$data_dir" ]; then
     option=" --bootstrap $(bootstrap)"
   fi
   [ "$data_dir" = "$MILLRACE_HOME/data" ] || where=" --data-dir $(printf %q "$data_dir")"
+  [ "$base_port" = 9092 ] || ports=" --base-port $base_port"
+  [ "$http_base_port" = 9192 ] || ports="$ports --http-base-port $http_base_port"
+  [ "$cluster_base_port" = 9292 ] || ports="$ports --cluster-base-port $cluster_base_port"
   echo
   echo "HTTP, on each broker:"
   for id in $BROKER_IDS; do
@@ -362,12 +403,14 @@ what_next() {
   done
   # A write waits for the new leader. Until the election, 'describe' would still show the killed broker.
   local describe="$millrace topic describe $TOPIC$option" write="echo hello | $millrace produce $TOPIC$option"
+  local third="$millrace quickstart --brokers 3$where$ports      # grows it into a fault-tolerant cluster"
+  [ "$brokers" -lt 3 ] || third="$describe; kill -9 \$(cat $(printf %q "$(pid_file 1)")); $write; $describe"
   cat <<EOF
 
 Try next:
   $millrace consume $TOPIC --from-beginning --format '%o %v\\n'$option      # Ctrl-C ends it
   seq 200000 | $millrace produce $TOPIC$option
-  $describe; kill -9 \$(cat $(printf %q "$(pid_file 1)")); $write; $describe
+  $third
   $millrace --help
 
 Stop, keeping the data:  $millrace quickstart stop$where
@@ -409,7 +452,7 @@ quickstart_status() {
       echo "broker $id: not running"
     fi
   done
-  cli wait-ready --once "${arguments[@]}" && [ "$(running_count)" -eq 3 ]
+  cli wait-ready --once "${arguments[@]}" && [ "$(running_count)" -eq "$brokers" ]
 }
 
 # From the file that the running broker was started with, which may have other ports than today's options.
@@ -425,6 +468,7 @@ quickstart() {
   data_dir="${MILLRACE_QUICKSTART_DATA_DIR:-$MILLRACE_HOME/data}"
   file="$MILLRACE_HOME/README.md"
   ready_timeout=120s
+  brokers=""
   case "${1:-}" in
     start | stop | status)
       action="$1"
@@ -443,12 +487,18 @@ quickstart() {
         set -- "${option%%=*}" "${option#*=}" "$@"
         continue
         ;;
-      --file | --data-dir | --base-port | --http-base-port | --cluster-base-port | --timeout)
+      --brokers | --file | --data-dir | --base-port | --http-base-port | --cluster-base-port | --timeout)
         [ $# -ge 2 ] || usage_error "$option needs a value"
         ;;
       *) usage_error "'$option' is not known" ;;
     esac
     case "$option" in
+      --brokers)
+        case "$2" in
+          [1-$BROKERS_MAX]) brokers="$2" ;;
+          *) usage_error "--brokers is '$2', but must be 1 to $BROKERS_MAX" ;;
+        esac
+        ;;
       --file) file="$2" ;;
       --data-dir) data_dir="$2" ;;
       --base-port) base_port="$2" ;;
@@ -462,8 +512,14 @@ quickstart() {
     case "$option" in
       '' | *[!0-9]* | ??????*) usage_error "'$option' is not a port" ;;
     esac
-    if [ "$option" -lt 1 ] || [ "$option" -gt 65533 ]; then usage_error "'$option' is not a port from 1 to 65533"; fi
+    if [ "$option" -lt 1 ] || [ "$option" -gt 65531 ]; then usage_error "'$option' is not a port from 1 to 65531"; fi
   done
   if [ -d "$data_dir" ]; then data_dir="$(cd "$data_dir" && pwd -P)"; fi
+  existing="$(existing_brokers)"
+  if [ -z "$brokers" ] || [ "$action" != start ]; then brokers=$((existing > 0 ? existing : 3)); fi
+  if [ "$brokers" -lt "$existing" ]; then
+    usage_error "--brokers is $brokers, but $data_dir has $existing brokers; use $existing or more, or another --data-dir"
+  fi
+  BROKER_IDS="$(seq 1 "$brokers")"
   "quickstart_$action"
 }

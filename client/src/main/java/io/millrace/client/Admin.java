@@ -6,6 +6,8 @@ import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.ChangeVoterRequest;
+import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.DeleteGroupRequest;
@@ -21,6 +23,7 @@ import io.millrace.protocol.v1.ListBrokersRequest;
 import io.millrace.protocol.v1.ListGroupsRequest;
 import io.millrace.protocol.v1.ListReassignmentsRequest;
 import io.millrace.protocol.v1.ListTopicsRequest;
+import io.millrace.protocol.v1.ListVotersRequest;
 import io.millrace.protocol.v1.PartitionDestination;
 import io.millrace.protocol.v1.PartitionReplicas;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
@@ -347,6 +350,45 @@ public final class Admin {
         UnregisterBrokerRequest request =
                 UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
         Futures.await(change(AdminServiceGrpc.getUnregisterBrokerMethod(), request));
+    }
+
+    /**
+     * Lists the voters of the metadata quorum.
+     *
+     * @throws MillraceException if no broker responds in time
+     */
+    public QuorumDescription listVoters() {
+        return QuorumDescription.of(Futures.await(
+                calls.read(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance())));
+    }
+
+    /**
+     * Makes a running broker a metadata voter. Returns when the request is committed; {@link #listVoters} shows when the
+     * broker has been promoted. Does nothing if it is a voter already.
+     *
+     * @return the ids of the voters after the change
+     * @throws MillraceException UNKNOWN_BROKER, VOTER_CHANGE_REFUSED, or what any call may fail with
+     */
+    public List<Integer> addVoter(int brokerId) {
+        return changeVoter(AdminServiceGrpc.getAddVoterMethod(), brokerId);
+    }
+
+    /**
+     * Demotes a metadata voter, and promotes another broker if the quorum would fall below its target size. Returns when
+     * the request is committed. Does nothing if the broker is not a voter.
+     *
+     * @return the ids of the voters after the change
+     * @throws MillraceException UNKNOWN_BROKER, VOTER_CHANGE_REFUSED if the remaining voters would have no majority, or
+     *     what any call may fail with
+     */
+    public List<Integer> removeVoter(int brokerId) {
+        return changeVoter(AdminServiceGrpc.getRemoveVoterMethod(), brokerId);
+    }
+
+    private List<Integer> changeVoter(MethodDescriptor<ChangeVoterRequest, ChangeVoterResponse> method, int brokerId) {
+        ChangeVoterRequest request =
+                ChangeVoterRequest.newBuilder().setBrokerId(brokerId).build();
+        return List.copyOf(Futures.await(change(method, request, true)).getTargetVotersList());
     }
 
     /**

@@ -12,12 +12,15 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 
 /**
  * A topic and its partitions.
  *
  * @param name unique now
- * @param id unique for ever: a topic that is deleted and created again has another
+ * @param id a compact key that is never reused within the cluster
+ * @param uuid the topic's identity: random, so a topic that is deleted and created again, here or in any other
+ *     cluster, has another
  * @param replicationFactor the smallest number of replicas that any partition has now; partitions can differ after a
  *     reassignment
  * @param settings all that apply, by name, those that were not set as well
@@ -27,6 +30,7 @@ import java.util.TreeMap;
 public record TopicDescription(
         String name,
         long id,
+        UUID uuid,
         int replicationFactor,
         SortedMap<String, String> settings,
         List<PartitionDescription> partitions,
@@ -85,6 +89,7 @@ public record TopicDescription(
         return new TopicDescription(
                 topic.getName(),
                 topic.getId(),
+                UUID.fromString(topic.getUuid()),
                 topic.getReplicationFactor(),
                 new TreeMap<>(topic.getSettingsMap()),
                 partitions,

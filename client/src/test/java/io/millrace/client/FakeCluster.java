@@ -550,6 +550,7 @@ public final class FakeCluster implements AutoCloseable {
     synchronized Topic describe(String name) {
         FakeTopic topic = topic(name);
         Topic.Builder described = Topic.newBuilder()
+                .setUuid("0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e")
                 .setName(name)
                 .setId(topic.id())
                 .setReplicationFactor(topic.replicationFactor())

@@ -3,11 +3,8 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
-import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
@@ -31,8 +28,7 @@ class LostDirectoryTest {
                             .exitCode())
                     .isZero();
 
-            cluster.kill(2);
-            deleteAll(cluster.dataOf(2));
+            cluster.killAndWipe(2);
             cluster.start(2);
             cluster.awaitReady(2);
             awaitVote(cluster, "/api/v1/metadata");
@@ -79,15 +75,5 @@ class LostDirectoryTest {
         ProcessCluster.await(
                 path + " shows " + what,
                 () -> cluster.page(1, path).filter(shows).isPresent());
-    }
-
-    private static void deleteAll(Path directory) throws IOException {
-        List<Path> all;
-        try (var files = Files.walk(directory)) {
-            all = files.sorted(Comparator.reverseOrder()).toList();
-        }
-        for (Path file : all) {
-            Files.delete(file);
-        }
     }
 }

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -49,7 +50,7 @@ public final class ProcessCluster implements AutoCloseable {
     private static final String SHORT_LIVED = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final Path HOME = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")))
+    static final Path HOME = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")))
             .toAbsolutePath()
             .normalize();
 
@@ -290,6 +291,25 @@ public final class ProcessCluster implements AutoCloseable {
         Process process = Objects.requireNonNull(brokers.remove(id));
         process.destroyForcibly();
         process.waitFor();
+    }
+
+    /** Kills a broker and deletes its data directory. */
+    void killAndWipe(int id) throws IOException, InterruptedException {
+        kill(id);
+        try (Stream<Path> files = Files.walk(dataOf(id))) {
+            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(file);
+            }
+        }
+    }
+
+    /** Everything that a broker has logged so far, in all its runs. */
+    String log(int id) {
+        try {
+            return Files.readString(outputOf(id));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** Like {@code kill}, SIGTERM: an orderly stop. Returns the exit code. */

@@ -109,7 +109,7 @@ public final class EmbeddedCluster implements AutoCloseable {
     /** Where clients find the cluster: {@code host:port,host:port…}. */
     public String bootstrap() {
         return settings.values().stream()
-                .map(broker -> broker.frontDoor().advertised().toString())
+                .map(broker -> broker.frontDoor().address().toString())
                 .collect(Collectors.joining(","));
     }
 

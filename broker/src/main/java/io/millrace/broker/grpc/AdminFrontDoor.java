@@ -306,7 +306,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
         ClusterMetadata known = topics.metadata();
         ListVotersResponse.Builder response = ListVotersResponse.newBuilder();
         known.quorum().roles().forEach((broker, role) -> response.addMembersBuilder()
-                .setBroker(broker)
+                .setBrokerId(broker)
                 .setRole(QuorumMember.Role.valueOf(role.name()))
                 .setAlive(alive.test(broker)));
         return CompletableFuture.completedFuture(
@@ -315,12 +315,12 @@ final class AdminFrontDoor implements AdminServicePowerApi {
 
     @Override
     public CompletionStage<ChangeVoterResponse> addVoter(ChangeVoterRequest request, Metadata metadata) {
-        return setVoter(request.getBroker(), true, metadata);
+        return setVoter(request.getBrokerId(), true, metadata);
     }
 
     @Override
     public CompletionStage<ChangeVoterResponse> removeVoter(ChangeVoterRequest request, Metadata metadata) {
-        return setVoter(request.getBroker(), false, metadata);
+        return setVoter(request.getBrokerId(), false, metadata);
     }
 
     private CompletionStage<ChangeVoterResponse> setVoter(int broker, boolean voter, Metadata metadata) {

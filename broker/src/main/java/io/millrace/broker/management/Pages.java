@@ -15,6 +15,7 @@ import io.millrace.controller.ControllerReply;
 import io.millrace.controller.MetadataReplica;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.replica.DiskSpace;
@@ -30,6 +31,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntFunction;
@@ -52,6 +54,7 @@ final class Pages {
                 Endpoint.page("/api/v1/brokers", pages::brokers),
                 Endpoint.page("/api/v1/disk", pages::disk),
                 Endpoint.later("/api/v1/controller", asked -> pages.controller()),
+                Endpoint.page("/api/v1/voters", pages::voters),
                 Endpoint.later("/api/v1/metadata", asked -> pages.metadataGroup()),
                 Endpoint.later("/api/v1/groups", asked -> pages.groups()),
                 Endpoint.later("/api/v1/groups/{group}", asked -> pages.group(asked.parameter(0))),
@@ -82,6 +85,10 @@ final class Pages {
     record Broker(
             int id, String client, String http, boolean alive, BrokerState state, long capacityPercent, int replicas) {}
 
+    record Voters(List<Voter> members, int quorumSize) {}
+
+    record Voter(int brokerId, MetadataQuorum.Role role, boolean alive) {}
+
     /** This broker's. */
     record Disk(DiskSpace space, long freeBytes, long reserveBytes) {}
 
@@ -90,6 +97,7 @@ final class Pages {
     record Topic(
             String name,
             long id,
+            UUID uuid,
             int replicationFactor,
             SortedMap<String, String> settings,
             List<Partition> partitions,
@@ -220,6 +228,15 @@ final class Pages {
                                 Math.round(100 * b.capacity()),
                                 metadata.replicasOn(b.brokerId())))
                         .toList());
+    }
+
+    Object voters() {
+        return new Voters(
+                metadata().quorum().roles().entrySet().stream()
+                        .map(role -> new Voter(
+                                role.getKey(), role.getValue(), parts.alive().test(role.getKey())))
+                        .toList(),
+                parts.settings().get().moves().quorumSize());
     }
 
     Object disk() {
@@ -419,6 +436,7 @@ final class Pages {
         return new Topic(
                 topic.name(),
                 topic.id(),
+                topic.uuid(),
                 topic.effectiveReplicationFactor(),
                 TopicSettings.of(topic.settings()).toMap(),
                 partitions,

@@ -16,6 +16,7 @@ import io.millrace.broker.health.Problem;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.controller.MetadataView;
+import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.partition.link.PeerLinks;
 import io.millrace.partition.replica.DiskSpace;
 import io.millrace.partition.replica.OpenLogs;
@@ -105,6 +106,17 @@ public final class BrokerGauges {
                 "millrace.brokers.registered",
                 "Brokers that belong to the cluster.",
                 () -> sources.metadata().current().brokers().size());
+        gauge(
+                "millrace.metadata.voters",
+                "Voters of the metadata quorum.",
+                () -> sources.metadata().current().quorum().voters().size());
+        gauge("millrace.metadata.voters.up", "Metadata voters that this broker can reach and that can vote.", () -> {
+            MetadataQuorum quorum = sources.metadata().current().quorum();
+            return quorum.voters().stream()
+                    .filter(voter ->
+                            sources.alive().test(voter) && !quorum.recovering().contains(voter))
+                    .count();
+        });
         gauge(
                 "millrace.controller.active",
                 "1 if the controller of the cluster runs here, as far as this broker knows, otherwise 0.",

@@ -82,6 +82,16 @@ paths:
           description: The brokers
           content: {application/json: {schema: {$ref: "#/components/schemas/Brokers"}}}
         "503": {$ref: "#/components/responses/Error"}
+  /api/v1/voters:
+    get:
+      tags: [cluster]
+      operationId: voters
+      summary: The metadata voters and any change in progress (AdminService.ListVoters)
+      responses:
+        "200":
+          description: The voters
+          content: {application/json: {schema: {$ref: "#/components/schemas/Voters"}}}
+        "503": {$ref: "#/components/responses/Error"}
   /api/v1/controller:
     get:
       tags: [cluster]
@@ -520,6 +530,38 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/add-voter:
+    post:
+      tags: [changes]
+      operationId: addVoter
+      summary: Make a running broker a metadata voter (AdminService.AddVoter)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ChangeVoter"}
+            example: {brokerId: 4}
+      responses:
+        "200":
+          description: The change is committed; /api/v1/voters shows its progress
+          content: {application/json: {schema: {$ref: "#/components/schemas/VoterChanged"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/v1/actions/remove-voter:
+    post:
+      tags: [changes]
+      operationId: removeVoter
+      summary: Demote a metadata voter (AdminService.RemoveVoter)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ChangeVoter"}
+            example: {brokerId: 4}
+      responses:
+        "200":
+          description: The change is committed; /api/v1/voters shows its progress
+          content: {application/json: {schema: {$ref: "#/components/schemas/VoterChanged"}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/unregister-broker:
     post:
       tags: [changes]
@@ -912,13 +954,43 @@ components:
       additionalProperties: false
       properties:
         topics: {type: array, items: {$ref: "#/components/schemas/Topic"}}
+    Voters:
+      type: object
+      required: [members, quorumSize]
+      additionalProperties: false
+      properties:
+        quorumSize: {type: integer, minimum: 1}
+        members:
+          type: array
+          items:
+            type: object
+            required: [brokerId, role, alive]
+            additionalProperties: false
+            properties:
+              brokerId: {$ref: "#/components/schemas/Broker"}
+              role: {enum: [VOTER, RECOVERING, JOINING, LEAVING, EXCLUDED]}
+              alive: {type: boolean}
+    ChangeVoter:
+      type: object
+      required: [brokerId]
+      additionalProperties: false
+      properties:
+        brokerId: {$ref: "#/components/schemas/Broker"}
+    VoterChanged:
+      type: object
+      required: [changed, targetVoters]
+      additionalProperties: false
+      properties:
+        changed: {type: boolean}
+        targetVoters: {type: array, items: {$ref: "#/components/schemas/Broker"}}
     Topic:
       type: object
-      required: [name, id, replicationFactor, settings, partitions, warnings]
+      required: [name, id, uuid, replicationFactor, settings, partitions, warnings]
       additionalProperties: false
       properties:
         name: {type: string}
         id: {$ref: "#/components/schemas/Count"}
+        uuid: {type: string, description: "The topic's identity, a random UUID"}
         replicationFactor: {$ref: "#/components/schemas/ReplicationFactor"}
         warnings: {$ref: "#/components/schemas/Warnings"}
         settings: {$ref: "#/components/schemas/Settings"}
@@ -945,11 +1017,12 @@ components:
         silentReplicas: {type: integer, minimum: 0, description: Those that have not answered within two seconds are not counted}
     CreatedTopic:
       type: object
-      required: [name, id, replicationFactor, partitions, settings, warnings]
+      required: [name, id, uuid, replicationFactor, partitions, settings, warnings]
       additionalProperties: false
       properties:
         name: {type: string}
         id: {$ref: "#/components/schemas/Count"}
+        uuid: {type: string, description: "The topic's identity, a random UUID"}
         replicationFactor: {$ref: "#/components/schemas/ReplicationFactor"}
         warnings: {$ref: "#/components/schemas/Warnings"}
         settings: {$ref: "#/components/schemas/Settings"}

@@ -3,6 +3,8 @@ package io.millrace.client.cli;
 import com.fasterxml.jackson.core.JsonGenerator;
 import io.millrace.client.BrokerListing;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.QuorumDescription;
+import io.millrace.client.QuorumDescription.Role;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -230,8 +232,7 @@ final class BrokerCommands implements Callable<Integer> {
             name = "decommission",
             mixinStandardHelpOptions = true,
             description =
-                    "Let a broker go for good: drain it, wait until it is stopped, and forget it. Not possible for one that"
-                            + " votes on the cluster's metadata.")
+                    "Let a broker go for good: drain it, wait until it is stopped, and forget it. A metadata voter is replaced by another broker first.")
     static final class Decommission extends ClientCommand {
         @Parameters(paramLabel = "BROKER", description = "Its id.")
         private int broker;
@@ -245,16 +246,19 @@ final class BrokerCommands implements Callable<Integer> {
 
         @Override
         void run(MillraceClient client) {
-            if (find(client, broker).filter(BrokerListing::votesOnMetadata).isPresent()) {
-                throw new CliException(
-                        "broker " + broker + " votes on the cluster's metadata (metadata-voters): it can be"
-                                + " drained and stopped for a while, but not be given up");
-            }
+            requireReplacement(client);
             MovePrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
             if (dryRun) {
                 return;
             }
             awaitEmpty(console, client, broker);
+            if (isVoter(client)) {
+                console.report("broker " + broker + " is a metadata voter: waiting for its replacement\n");
+            }
+            while (isVoter(client)) {
+                requireReplacement(client);
+                ClientCommand.pause(MOVES_GO_ON);
+            }
             if (find(client, broker).filter(BrokerListing::alive).isPresent()) {
                 console.report("broker " + broker + " holds nothing: stop it now\n");
             }
@@ -263,6 +267,30 @@ final class BrokerCommands implements Callable<Integer> {
             }
             client.admin().unregisterBroker(broker);
             console.print("broker " + broker + " is gone\n");
+        }
+
+        private boolean isVoter(MillraceClient client) {
+            return find(client, broker).filter(BrokerListing::votesOnMetadata).isPresent();
+        }
+
+        /** Fails if the broker is a voter that no other broker can replace. */
+        private void requireReplacement(MillraceClient client) {
+            if (!isVoter(client)) {
+                return;
+            }
+            QuorumDescription quorum = client.admin().listVoters();
+            boolean stays = quorum.roleOf(broker)
+                    .filter(role -> role == Role.VOTER || role == Role.RECOVERING)
+                    .isPresent();
+            boolean hasSpare = client.admin().listBrokers().stream()
+                    .anyMatch(other -> other.alive()
+                            && !other.draining()
+                            && quorum.roleOf(other.id()).isEmpty());
+            if (stays && !hasSpare) {
+                throw new CliException("broker " + broker
+                        + " is a metadata voter, and no other broker can replace it; add a broker, or shrink the quorum with 'millrace cluster voters remove "
+                        + broker + "'");
+            }
         }
     }
 }

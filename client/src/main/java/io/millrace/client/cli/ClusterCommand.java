@@ -28,6 +28,7 @@ final class ClusterCommand extends ClientCommand {
     static CommandLine commandLine(Console console) {
         return new CommandLine(new ClusterCommand(console))
                 .addSubcommand(new ClusterStatusCommand(console))
+                .addSubcommand(VoterCommands.commandLine(console))
                 .addSubcommand(new RebalanceLeaders(console))
                 .addSubcommand(new RebalanceReplicas(console));
     }

@@ -6,6 +6,7 @@ import io.millrace.client.ConsumerRecord;
 import io.millrace.client.FailureReason;
 import io.millrace.client.GroupDescription;
 import io.millrace.client.MillraceException;
+import io.millrace.client.OffsetAndMetadata;
 import io.millrace.client.OffsetRange;
 import io.millrace.protocol.TopicPartition;
 import java.util.Collections;
@@ -27,11 +28,15 @@ final class GroupEndOffsets {
     private final Map<TopicPartition, Long> unfinished = new HashMap<>();
 
     GroupEndOffsets(
-            Admin admin, String group, Map<TopicPartition, OffsetRange> ranges, Map<TopicPartition, Long> committed) {
+            Admin admin,
+            String group,
+            Map<TopicPartition, OffsetRange> ranges,
+            Map<TopicPartition, OffsetAndMetadata> committed) {
         this.admin = admin;
         this.group = group;
         ranges.forEach((partition, range) -> {
-            if (Math.max(range.earliest(), committed.getOrDefault(partition, 0L)) < range.latest()) {
+            OffsetAndMetadata position = committed.get(partition);
+            if (Math.max(range.earliest(), position == null ? 0 : position.offset()) < range.latest()) {
                 unfinished.put(partition, range.latest());
             }
         });

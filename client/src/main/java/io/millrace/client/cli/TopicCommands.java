@@ -227,7 +227,8 @@ final class TopicCommands implements Runnable {
                         known(partition.sizeBytes()));
             }
             String settings = told(topic.settings());
-            return topic.name() + " (id " + topic.id() + "), replication factor " + replicationFactor(topic) + "\n"
+            return topic.name() + " (id " + topic.id() + ", uuid " + topic.uuid() + "), replication factor "
+                    + replicationFactor(topic) + "\n"
                     + (settings.isEmpty() ? "" : settings + "\n")
                     + table;
         }
@@ -426,6 +427,7 @@ final class TopicCommands implements Runnable {
         out.writeStartObject();
         out.writeStringField("name", topic.name());
         out.writeNumberField("id", topic.id());
+        out.writeStringField("uuid", topic.uuid().toString());
         out.writeNumberField("replicationFactor", topic.replicationFactor());
         out.writeObjectFieldStart("settings");
         for (Map.Entry<String, String> setting : topic.settings().entrySet()) {

@@ -103,9 +103,9 @@ class CliTest {
                 .anyMatch(line -> line.matches("PARTITION +LEADER +TERM +REPLICAS +IN SYNC +EARLIEST +LATEST +BYTES"))
                 .anyMatch(line -> line.matches("1 +2 +1 +1,2,3 +1,2,3 +0 +0 +0"));
         assertThat(run("topic", "describe", "--json", "orders").out())
-                .startsWith(
-                        "{\"name\":\"orders\",\"id\":1,\"replicationFactor\":3,\"settings\":{},\"partitions\":[{\"partition\":0,"
-                                + "\"leader\":1,\"leaderTerm\":1,\"replicas\":[1,2,3],");
+                .startsWith("{\"name\":\"orders\",\"id\":1,\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\","
+                        + "\"replicationFactor\":3,\"settings\":{},\"partitions\":[{\"partition\":0,"
+                        + "\"leader\":1,\"leaderTerm\":1,\"replicas\":[1,2,3],");
         assertThat(run("topic", "delete", "orders", "events").status()).isZero();
         assertThat(run("topic", "list").out()).isEmpty();
     }

@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -83,6 +84,26 @@ class CliWithBrokersTest {
         Output restored = cli("topic describe shrunk");
         assertThat(restored.out()).contains("replication factor 3\n");
         assertThat(restored.err()).isEmpty();
+    }
+
+    @Test
+    void votersAreRemovedAndAddedByHand() {
+        Output removed = cli("cluster voters remove 3");
+        assertThat(removed.out()).isEqualTo("the metadata voters are [1, 2]\n");
+        assertThat(removed.err()).contains("2 voters tolerate no more failures than 1");
+        assertThat(cli("cluster voters list").out()).containsPattern("3 +excluded +up");
+
+        assertThat(cli("cluster voters add 3").out()).isEqualTo("the metadata voters are [1, 2, 3]\n");
+    }
+
+    @Test
+    void aTopicThatIsCreatedAgainHasAnotherUuid() {
+        UUID first = client.admin().createTopic("reborn", 1, 1).uuid();
+        client.admin().deleteTopic("reborn");
+
+        assertThat(client.admin().createTopic("reborn", 1, 1).uuid())
+                .isNotEqualTo(first)
+                .matches(uuid -> uuid.version() == 4);
     }
 
     @Test
@@ -150,6 +171,7 @@ class CliWithBrokersTest {
                 "group describe json",
                 "cluster",
                 "cluster status",
+                "cluster voters list",
                 "broker list",
                 "broker config describe",
                 "broker config describe --broker 1",
@@ -179,12 +201,20 @@ class CliWithBrokersTest {
         }
         convention.check("consume", cliJson("consume json --until-end -n 1 --format json"));
         Map<String, String> requests = Map.of(
-                "create-topic", "{\"name\": \"error\", \"partitions\": 1, \"replicationFactor\": 9}",
-                "alter-topic", "{\"name\": \"json\", \"settings\": {\"retention.bytes\": \"-1\"}}",
-                "rebalance-leaders", "{\"dryRun\": true}",
-                "rebalance-replicas", "{\"dryRun\": true}",
-                "reassign-partitions", "{\"topic\": {\"topic\": \"json\", \"replicationFactor\": 1}, \"dryRun\": true}",
-                "reset-offsets", "{\"group\": \"json\", \"earliest\": true, \"dryRun\": true}");
+                "create-topic",
+                "{\"name\": \"error\", \"partitions\": 1, \"replicationFactor\": 9}",
+                "alter-topic",
+                "{\"name\": \"json\", \"settings\": {\"retention.bytes\": \"-1\"}}",
+                "add-voter",
+                "{\"brokerId\": 1}",
+                "rebalance-leaders",
+                "{\"dryRun\": true}",
+                "rebalance-replicas",
+                "{\"dryRun\": true}",
+                "reassign-partitions",
+                "{\"topic\": {\"topic\": \"json\", \"replicationFactor\": 1}, \"dryRun\": true}",
+                "reset-offsets",
+                "{\"group\": \"json\", \"earliest\": true, \"dryRun\": true}");
         for (Map.Entry<String, String> request : requests.entrySet()) {
             convention.check(request.getKey(), post(request.getKey(), request.getValue()));
         }
@@ -199,6 +229,7 @@ class CliWithBrokersTest {
             assertThat(fieldNames(topic.at("/partitions/0")))
                     .containsAll(fieldNames(created.at("/topic/partitions/0")));
             assertThat(topic.path("id")).isEqualTo(created.at("/topic/id"));
+            assertThat(topic.path("uuid")).isEqualTo(created.at("/topic/uuid"));
         }
     }
 
@@ -216,7 +247,7 @@ class CliWithBrokersTest {
     }
 
     private static Consumer memberThatNeverCommits(String group, String topic) {
-        Consumer consumer = client.consumer(
+        Consumer consumer = client.newConsumer(
                 ConsumerSettings.DEFAULT.withGroup(GroupSettings.of(group).withAutoCommit(Duration.ZERO)));
         consumer.subscribe(List.of(topic));
         while (consumer.assignment().isEmpty()) {

@@ -1,0 +1,108 @@
+package io.millrace.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** How brokers bootstrap a cluster, stay in it and return to it, with real processes. */
+@Order(1) // it mostly waits for timeouts, so other tests can use the CPUs meanwhile
+class MembershipTest {
+    /** Three times as long as the split brain resolver used to wait, and half as long as it waits now. */
+    private static final Duration PAUSE = Duration.ofSeconds(15);
+
+    @Test
+    void anyMajorityBootstrapsAndAForgottenConfigurationFileDoesNoHarm(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
+            cluster.start(2);
+            cluster.start(3);
+            cluster.awaitReady(2);
+            cluster.awaitReady(3);
+            createTopic(cluster, "kept", 2);
+            assertThat(cluster.administer(
+                                    "produce",
+                                    "kept",
+                                    "--file",
+                                    cluster.write("acknowledged\n").toString())
+                            .exitCode())
+                    .isZero();
+
+            // The lowest broker comes late. It must find the cluster and not bootstrap its own.
+            cluster.start(1);
+            cluster.awaitReady(1);
+
+            cluster.kill(1);
+            Path output = directory.resolve("defaults.out");
+            Path defaults = cluster.write("millrace { data-dir = \"" + cluster.dataOf(1) + "\", cluster.name = test }");
+            assertThat(ProcessCluster.awaitExit(cluster.spawnBroker(defaults, output)))
+                    .isEqualTo(2);
+            assertThat(output).content().contains("millrace.cluster.metadata-voters changed from [1, 2, 3] to [1]");
+            cluster.start(1);
+            cluster.awaitReady(1);
+
+            // A broker that is left alone keeps running, and the others return to it.
+            cluster.kill(2);
+            cluster.kill(3);
+            cluster.start(2);
+            cluster.start(3);
+            awaitAllTogether(cluster);
+            ProcessCluster.Result read =
+                    cluster.administer("consume", "kept", "--from-beginning", "--until-end", "--timeout", "3m");
+            assertThat(read.out()).as(read.err()).isEqualTo("acknowledged\n");
+        }
+    }
+
+    @Test
+    void aPausedBrokerIsNotExpelledAndFindsTheOthersAfterTheyRestart(@TempDir Path directory) throws Exception {
+        try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
+            cluster.startAll();
+            awaitAllTogether(cluster);
+            int logged = cluster.log(2).length();
+            cluster.pause(1);
+            ProcessCluster.await(
+                    "broker 2 misses broker 1", () -> cluster.log(2).indexOf("cannot be reached", logged) >= 0);
+            long resumeNanos = System.nanoTime() + PAUSE.toNanos();
+            ProcessCluster.await("the pause is over", () -> System.nanoTime() - resumeNanos > 0);
+            cluster.resume(1);
+            awaitAllTogether(cluster);
+            for (int id = 1; id <= 3; id++) {
+                assertThat(cluster.log(id)).doesNotContain("has left");
+            }
+
+            // The others form the Akka cluster without it, so there are two for a moment.
+            cluster.pause(1);
+            for (int id : List.of(2, 3)) {
+                cluster.kill(id);
+            }
+            for (int id : List.of(2, 3)) {
+                cluster.start(id);
+            }
+            cluster.awaitReady(2);
+            cluster.awaitReady(3);
+            cluster.resume(1);
+            awaitAllTogether(cluster);
+            createTopic(cluster, "afterwards", 3);
+        }
+    }
+
+    private static void createTopic(ProcessCluster cluster, String name, int replicas) {
+        ProcessCluster.Result created =
+                cluster.administer("topic", "create", name, "-r", Integer.toString(replicas), "--timeout", "3m");
+        assertThat(created.exitCode()).as(created.err()).isZero();
+    }
+
+    private static void awaitAllTogether(ProcessCluster cluster) {
+        for (int id : List.of(2, 3, 1)) {
+            cluster.awaitReady(id);
+            ProcessCluster.await("broker " + id + " reaches all brokers", () -> cluster.page(id, "/api/v1/brokers")
+                    .map(page -> page.findValues("alive"))
+                    .filter(alive -> alive.size() == 3 && alive.stream().allMatch(JsonNode::booleanValue))
+                    .isPresent());
+        }
+    }
+}
