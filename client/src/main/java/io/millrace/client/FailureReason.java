@@ -55,6 +55,8 @@ public enum FailureReason {
     PROTOCOL_MISMATCH(Effect.FAULT),
     /** The producer's buffer stayed full for as long as a send may block. Metadata: limit_bytes. */
     BUFFER_FULL(Effect.REFUSED),
+    /** The library of a compression codec cannot be loaded in this process. The records themselves are intact. */
+    COMPRESSION_UNAVAILABLE(Effect.REFUSED),
     /** The client, or the producer, was closed first. */
     CLOSED(Effect.REFUSED),
     /** The calling thread was interrupted while it waited; the call itself may go on. */

@@ -3,6 +3,7 @@ package io.millrace.client;
 import com.google.protobuf.ByteString;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.CompressionUnavailableException;
 import io.millrace.protocol.record.CorruptRecordBatchException;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;
@@ -63,7 +64,8 @@ final class FetchedBatches {
     /**
      * The next record, or null when there are no more.
      *
-     * @throws MillraceException CORRUPT_BATCH, if it is not what was written
+     * @throws MillraceException CORRUPT_BATCH, if it is not what was written; COMPRESSION_UNAVAILABLE, if its codec
+     *     cannot be loaded
      */
     @Nullable RecordCursor next() {
         try {
@@ -86,6 +88,8 @@ final class FetchedBatches {
             }
         } catch (CorruptRecordBatchException e) {
             throw corrupt(e);
+        } catch (CompressionUnavailableException e) {
+            throw Futures.failure(e);
         }
     }
 

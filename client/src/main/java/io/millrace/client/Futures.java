@@ -1,5 +1,6 @@
 package io.millrace.client;
 
+import io.millrace.protocol.record.CompressionUnavailableException;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -48,6 +49,15 @@ final class Futures {
         }
         if (cause instanceof MillraceException failure) {
             return failure;
+        }
+        if (cause instanceof CompressionUnavailableException) {
+            return new MillraceException(
+                    FailureReason.COMPRESSION_UNAVAILABLE,
+                    String.valueOf(cause.getMessage()),
+                    Map.of(),
+                    false,
+                    null,
+                    cause);
         }
         return new MillraceException(
                 FailureReason.INTERNAL_FAULT, "a fault of the client: " + cause, Map.of(), true, null, cause);

@@ -18,6 +18,7 @@ import net.jpountz.lz4.LZ4FrameInputStream;
 import net.jpountz.lz4.LZ4FrameOutputStream;
 import net.jpountz.lz4.LZ4FrameOutputStream.BLOCKSIZE;
 import net.jpountz.lz4.LZ4FrameOutputStream.FLG;
+import org.xerial.snappy.SnappyError;
 
 /**
  * Compresses the records of a batch, and decompresses them in bounded memory, in the frames that Kafka's clients write: gzip
@@ -61,6 +62,8 @@ final class Codec {
             return Bytes.wrap(compressed.toByteArray());
         } catch (IOException e) {
             throw new UncheckedIOException(e); // memory to memory
+        } catch (LinkageError | SnappyError e) {
+            throw new CompressionUnavailableException(compression, e);
         }
     }
 
@@ -78,6 +81,7 @@ final class Codec {
      * @param sizeMax of the result; not much more is ever allocated, whatever the input claims
      * @throws TooLargeException if the result would be larger
      * @throws IOException if this is not what that codec writes
+     * @throws CompressionUnavailableException if the codec's library cannot be loaded
      */
     static Bytes decompress(Compression compression, Bytes compressed, int sizeMax) throws IOException {
         try {
@@ -91,9 +95,10 @@ final class Codec {
             }
         } catch (EOFException e) {
             throw new IOException("it breaks off", e);
-        } catch (RuntimeException | LinkageError e) {
-            // What a library did not expect, or one with native code that cannot be loaded here.
-            throw new IOException("not readable: " + e, e);
+        } catch (RuntimeException e) {
+            throw new IOException("not readable: " + e, e); // input that the library did not expect
+        } catch (LinkageError | SnappyError e) {
+            throw new CompressionUnavailableException(compression, e);
         }
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.protocol.record;
 
+import io.millrace.protocol.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /** How a batch's records are compressed, as a whole: bits 0–2 of its attributes. */
@@ -21,6 +22,17 @@ public enum Compression {
     /** The number that stands for it in the attributes. */
     public int id() {
         return id;
+    }
+
+    /**
+     * Loads this codec's library now instead of at its first use.
+     *
+     * @throws CompressionUnavailableException if the library cannot be loaded
+     */
+    public void load() {
+        if (this != NONE) {
+            var unused = Codec.compress(this, Bytes.wrap(new byte[1]));
+        }
     }
 
     /** The codec with this number, or null if there is none. */

@@ -315,6 +315,7 @@ public final class RecordBatch {
      *
      * @param decompressedBytesMax of the records of a compressed batch
      * @throws CorruptRecordBatchException BAD_COMPRESSION, TOO_LARGE, or what {@link #validateHeader()} throws
+     * @throws CompressionUnavailableException if the library of the batch's codec cannot be loaded
      */
     public RecordCursor cursor(int decompressedBytesMax) {
         validateHeader();
