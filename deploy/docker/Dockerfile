@@ -4,6 +4,8 @@
 #   docker build -f deploy/docker/Dockerfile -t millrace .
 #   docker run --stop-timeout 60 -v millrace-1:/data -p 9092:9092 -e MILLRACE_CLIENT_HOST=0.0.0.0 -e MILLRACE_CLIENT_ADVERTISED_HOST=localhost millrace
 #
+# With another outer port, such as -p 19092:9092, add -e MILLRACE_CLIENT_ADVERTISED_PORT=19092.
+#
 # x86-64 only: the LevelDB library has no arm64 build.
 FROM eclipse-temurin:17-jre
 RUN useradd --system --uid 10001 --create-home millrace && mkdir /data && chown millrace /data

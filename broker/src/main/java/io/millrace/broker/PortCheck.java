@@ -17,23 +17,43 @@ final class PortCheck {
 
     static void check(BrokerSettings settings) {
         List<String> problems = new ArrayList<>();
-        check("millrace.cluster", settings.cluster().bind(), problems);
-        check("millrace.client", settings.frontDoor().address(), problems);
-        check("millrace.http", settings.http().address(), problems);
+        HostPort cluster = settings.cluster().address();
+        HostPort bind = settings.cluster().bind();
+        check(
+                bind.host().equals(cluster.host()) ? "millrace.cluster.host" : "millrace.cluster.bind-host",
+                bind.port() == cluster.port() ? "millrace.cluster.port" : "millrace.cluster.bind-port",
+                bind,
+                problems);
+        check(
+                "millrace.client.host",
+                "millrace.client.port",
+                settings.frontDoor().address(),
+                problems);
+        check("millrace.http.host", "millrace.http.port", settings.http().address(), problems);
         if (!problems.isEmpty()) {
             throw new RefusedException(String.join("\n", problems));
         }
     }
 
-    private static void check(String section, HostPort address, List<String> problems) {
-        try (ServerSocket socket = new ServerSocket()) {
-            socket.setReuseAddress(
-                    true); // As the real listeners do: connections of a broker just stopped do not count.
-            socket.bind(new InetSocketAddress(InetAddress.getByName(address.host()), address.port()));
+    private static void check(String hostSetting, String portSetting, HostPort address, List<String> problems) {
+        String setting = hostSetting;
+        try {
+            InetAddress host = InetAddress.getByName(address.host());
+            listenBriefly(host, 0); // fails if the address is not one of this machine's
+            setting = portSetting;
+            listenBriefly(host, address.port());
         } catch (UnknownHostException e) {
-            problems.add(section + ".host: '" + address.host() + "' is not a host that can be found");
+            problems.add(hostSetting + ": '" + address.host() + "' is not a host that can be found");
         } catch (IOException e) {
-            problems.add(section + ".port: cannot listen on " + address + ": " + e.getMessage());
+            problems.add(setting + ": cannot listen on " + address + ": " + e.getMessage());
+        }
+    }
+
+    private static void listenBriefly(InetAddress host, int port) throws IOException {
+        try (ServerSocket socket = new ServerSocket()) {
+            // As the real listeners do: connections of a broker just stopped do not count.
+            socket.setReuseAddress(true);
+            socket.bind(new InetSocketAddress(host, port));
         }
     }
 }

@@ -1,6 +1,7 @@
 package io.millrace.broker;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.Behaviors;
@@ -13,6 +14,7 @@ import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.GetLinkRequest;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
@@ -171,6 +173,31 @@ class BrokerLifeTest {
         assertThat(exitCode).isEqualTo(2);
         assertThat(errors.toString(StandardCharsets.UTF_8))
                 .contains("2 mistakes", "millrace.broker-id", "millrace.cluster.port");
+    }
+
+    @Test
+    void clientsAreSentTheAdvertisedPorts() throws Exception {
+        Map<String, String> mapped =
+                Map.of("millrace.client.advertised-port", "1", "millrace.http.advertised-port", "2");
+        try (TestBroker broker = TestBroker.start(directory, mapped)) {
+            create(broker, "orders"); // after this, the broker's metadata includes its registration
+            var listed = ClusterServiceGrpc.newBlockingStub(broker.channel())
+                    .getMetadata(GetMetadataRequest.getDefaultInstance())
+                    .getBrokers(0);
+            var link =
+                    MessageServiceGrpc.newBlockingStub(broker.channel()).getLink(GetLinkRequest.getDefaultInstance());
+
+            assertThat(listed.getPort()).isEqualTo(1);
+            assertThat(listed.getHttpPort()).isEqualTo(2);
+            assertThat(link.getPort()).isZero();
+        }
+    }
+
+    @Test
+    void anAddressOfAnotherMachineIsBlamedOnItsHostSetting() throws Exception {
+        BrokerSettings settings = TestBroker.settings(directory, Map.of("millrace.cluster.bind-host", "192.0.2.1"));
+
+        assertThatThrownBy(() -> PortCheck.check(settings)).hasMessageStartingWith("millrace.cluster.bind-host: ");
     }
 
     @Test

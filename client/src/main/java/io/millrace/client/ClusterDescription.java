@@ -38,7 +38,7 @@ public record ClusterDescription(String clusterId, OptionalInt controllerId, Lis
         return new BrokerDescription(
                 broker.getId(),
                 new HostPort(broker.getHost(), broker.getPort()),
-                broker.getHttpHost() + ":" + broker.getHttpPort(),
+                HostPort.format(broker.getHttpHost(), broker.getHttpPort()),
                 broker.getAlive());
     }
 }

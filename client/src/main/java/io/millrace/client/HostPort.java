@@ -72,6 +72,10 @@ public record HostPort(String host, int port) {
 
     @Override
     public String toString() {
+        return format(host, port);
+    }
+
+    static String format(String host, int port) {
         return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port;
     }
 }

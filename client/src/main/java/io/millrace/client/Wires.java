@@ -118,6 +118,9 @@ final class Wires implements AutoCloseable {
             MethodDescriptor<M, A> method,
             Parser<A> parser,
             StreamObserver<A> answers) {
+        if (where.getPort() == 0) {
+            return CompletableFuture.failedFuture(new IOException("the broker advertises no native port"));
+        }
         InetSocketAddress address = new InetSocketAddress(broker.host(), where.getPort()); // which may ask DNS
         String name = String.valueOf(method.getBareMethodName());
         CompletableFuture<Wire<M>> established =

@@ -2,6 +2,7 @@ package io.millrace.broker.config;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.broker.membership.DnsDiscovery;
 import io.millrace.broker.membership.VoterDecider;
 import io.millrace.controller.ControllerSingleton;
 import io.millrace.partition.replica.BrokerRole;
@@ -31,13 +32,13 @@ final class AkkaOverlay {
             roles.add(ControllerSingleton.ROLE);
         }
         Map<String, Object> overlay = new HashMap<>();
-        overlay.put("akka.remote.artery.canonical.hostname", cluster.host());
+        overlay.put("akka.remote.artery.canonical.hostname", HostPort.uriHost(cluster.host()));
         overlay.put("akka.remote.artery.canonical.port", cluster.port());
         overlay.put("akka.remote.artery.bind.hostname", s.cluster().bind().host());
         overlay.put("akka.remote.artery.bind.port", s.cluster().bind().port());
         overlay.put("akka.cluster.roles", roles);
         overlay.putAll(s.cluster().seedsDns().map(AkkaOverlay::byName).orElseGet(() -> byList(s)));
-        overlay.put("akka.management.http.hostname", http.host());
+        overlay.put("akka.management.http.hostname", HostPort.uriHost(http.host()));
         overlay.put("akka.management.http.port", http.port());
         overlay.put("akka.management.http.bind-hostname", s.http().address().host());
         overlay.put("akka.management.http.bind-port", s.http().address().port());
@@ -89,7 +90,7 @@ final class AkkaOverlay {
                         Map.of(
                                 "endpoints",
                                 seeds.stream()
-                                        .map(seed -> Map.of("host", seed.host(), "port", seed.port()))
+                                        .map(seed -> Map.of("host", HostPort.uriHost(seed.host()), "port", seed.port()))
                                         .toList())),
                 DISCOVERY + "effective-name",
                 SEEDS,
@@ -100,7 +101,8 @@ final class AkkaOverlay {
     private static Map<String, Object> byName(BrokerSettings.SeedsDns dns) {
         Map<String, Object> overlay = new HashMap<>();
         overlay.put(BOOTSTRAP + "join-decider.class", VoterDecider.class.getName());
-        overlay.put(DISCOVERY + "discovery-method", "akka-dns");
+        overlay.put(DISCOVERY + "discovery-method", "millrace-dns");
+        overlay.put("akka.discovery.millrace-dns.class", DnsDiscovery.class.getName());
         overlay.put(DISCOVERY + "effective-name", dns.name());
         if (dns.port().isPresent()) {
             overlay.put(BOOTSTRAP + "contact-point.fallback-port", dns.port().getAsInt());

@@ -127,6 +127,7 @@ public record BrokerSettings(
     /**
      * @param advertised where clients are told to connect to
      * @param linkPort where clients produce and fetch without HTTP/2; 0: any that is free
+     * @param advertisedLinkPort the port that is mapped to {@code linkPort}; 0 if it is the same
      * @param pendingBytesMax of requests taken and not answered
      * @param connectionBytesMax of produce requests of one connection
      * @param answerBytesMax of answers to fetches
@@ -135,6 +136,7 @@ public record BrokerSettings(
             HostPort address,
             HostPort advertised,
             int linkPort,
+            int advertisedLinkPort,
             Duration requestTimeout,
             Duration requestTimeoutMax,
             int streamParallelism,
@@ -142,5 +144,16 @@ public record BrokerSettings(
             long connectionBytesMax,
             long answerBytesMax,
             int pendingRequestsMax,
-            int routers) {}
+            int routers) {
+        /**
+         * Returns the port that clients are to use for native connections, or 0 if they are to use only gRPC. Behind a
+         * port mapping, a port that the system chose is not reachable, and its number may belong to another service.
+         */
+        public int linkPortForClients(int boundLinkPort) {
+            if (advertisedLinkPort != 0) {
+                return advertisedLinkPort;
+            }
+            return linkPort == 0 && advertised.port() != address.port() ? 0 : boundLinkPort;
+        }
+    }
 }

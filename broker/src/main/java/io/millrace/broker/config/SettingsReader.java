@@ -38,8 +38,7 @@ final class SettingsReader {
 
     private static final Duration RETENTION_MAX = Duration.ofDays(100 * 365);
     private static final int BROKER_ID_MAX = 1_000_000;
-    /** To be listened on, not to be connected to. */
-    private static final Set<String> EVERY_ADDRESS = Set.of("0.0.0.0", "::", "[::]");
+    private static final String HOST_RULE = "a host is an IP address or a name of letters, digits, hyphens and dots";
     /** Then a broker counts as not reporting: some are late. */
     private static final int REPORTS_MISSED_MAX = 4;
 
@@ -89,7 +88,7 @@ final class SettingsReader {
         HostPort httpAddress = hostPort("http");
         BrokerSettings.Http http =
                 new BrokerSettings.Http(httpAddress, advertised("http", httpAddress), flag("http.allow-changes"));
-        cluster.seedsDns().ifPresent(dns -> checkIsFound(dns, httpAddress.port()));
+        cluster.seedsDns().ifPresent(dns -> checkIsFound(dns, http.advertised().port()));
         checkPortsDiffer(cluster.bind(), frontDoor.address(), httpAddress);
         Path dataDir = path("data-dir").orElseGet(() -> {
             problem("data-dir", "is empty");
@@ -177,7 +176,10 @@ final class SettingsReader {
         for (String text : list("cluster.seeds")) {
             parseHostPort(text)
                     .ifPresentOrElse(
-                            seeds::add, () -> problem("cluster.seeds", "has '" + text + "', which is not host:port"));
+                            seeds::add,
+                            () -> problem(
+                                    "cluster.seeds",
+                                    "has '" + text + "', which is not host:port or [IPv6]:port; " + HOST_RULE));
         }
         Optional<BrokerSettings.SeedsDns> seedsDns = seedsDns();
         check(
@@ -210,11 +212,11 @@ final class SettingsReader {
                         + " would be a cluster of its own, but it is not among the metadata-voters " + voters);
         HostPort address = hostPort("cluster");
         check(
-                !EVERY_ADDRESS.contains(address.host()),
+                !HostPort.isWildcard(address.host()),
                 "cluster.host",
                 "is " + address.host()
                         + ", which no other broker can connect to: put that into millrace.cluster.bind-host, and name this machine here");
-        String bindHost = string("cluster.bind-host");
+        String bindHost = host("cluster.bind-host");
         int bindPort = intBetween("cluster.bind-port", 0, 65_535);
         HostPort bind =
                 new HostPort(bindHost.isEmpty() ? address.host() : bindHost, bindPort == 0 ? address.port() : bindPort);
@@ -238,10 +240,13 @@ final class SettingsReader {
             return Optional.empty();
         }
         if (text.indexOf(':') < 0) {
-            return Optional.of(new BrokerSettings.SeedsDns(text, OptionalInt.empty()));
+            return Optional.of(new BrokerSettings.SeedsDns(host("cluster.seeds-dns"), OptionalInt.empty()));
         }
         Optional<HostPort> named = parseHostPort(text);
-        check(named.isPresent(), "cluster.seeds-dns", "is '" + text + "', which is neither name:port nor a name alone");
+        check(
+                named.isPresent(),
+                "cluster.seeds-dns",
+                "is '" + text + "', which is neither name:port nor a name alone; " + HOST_RULE);
         return named.map(found -> new BrokerSettings.SeedsDns(found.host(), OptionalInt.of(found.port())));
     }
 
@@ -251,19 +256,20 @@ final class SettingsReader {
         check(
                 port == httpPort,
                 "cluster.seeds-dns",
-                "looks for brokers at port " + port + ", but millrace.http.port is " + httpPort
+                "looks for brokers at port " + port + ", but the advertised millrace.http.port is " + httpPort
                         + ": an address in DNS has no port, so all brokers must have the same");
     }
 
     private HostPort advertised(String section, HostPort address) {
-        String given = string(section + ".advertised-host");
+        String given = host(section + ".advertised-host");
         String host = given.isEmpty() ? address.host() : given;
         check(
-                !EVERY_ADDRESS.contains(host),
+                !HostPort.isWildcard(host),
                 section + (given.isEmpty() ? ".host" : ".advertised-host"),
                 "is " + host + ", which nobody else can connect to: name this machine in millrace." + section
                         + ".advertised-host");
-        return new HostPort(host, address.port());
+        int port = intBetween(section + ".advertised-port", 0, 65_535);
+        return new HostPort(host, port == 0 ? address.port() : port);
     }
 
     private BrokerSettings.FrontDoor frontDoor(int requestBytesMax) {
@@ -281,10 +287,17 @@ final class SettingsReader {
         check(connectionBytes >= requestBytesMax, "client.connection-bytes", "is less than millrace.max-request-size");
         long answerBytes = bytesBetween("client.answer-bytes", KIB, 1L << 40);
         check(answerBytes >= requestBytesMax, "client.answer-bytes", "is less than millrace.max-request-size");
+        int linkPort = intBetween("client.link-port", 0, 65_535);
+        int advertisedLinkPort = intBetween("client.advertised-link-port", 0, 65_535);
+        check(
+                advertisedLinkPort == 0 || linkPort != 0,
+                "client.advertised-link-port",
+                "is set, but millrace.client.link-port is 0 (any free port): set it to the port that is mapped");
         return new BrokerSettings.FrontDoor(
                 address,
                 advertised("client", address),
-                intBetween("client.link-port", 0, 65_535),
+                linkPort,
+                advertisedLinkPort,
                 timeout,
                 timeoutMax,
                 intBetween("client.stream-parallelism", 1, 100_000),
@@ -389,9 +402,17 @@ final class SettingsReader {
     }
 
     private HostPort hostPort(String section) {
-        String host = string(section + ".host");
-        check(!host.isBlank(), section + ".host", "is empty");
+        String host = host(section + ".host");
+        check(!host.isEmpty(), section + ".host", "is empty");
         return new HostPort(host, intBetween(section + ".port", 1, 65_535));
+    }
+
+    /** Returns a host setting, which may be empty, without the brackets of an IPv6 address. */
+    private String host(String key) {
+        String text = string(key);
+        Optional<String> host = HostPort.parseHost(text);
+        check(text.isEmpty() || host.isPresent(), key, "is '" + text + "', which is not a valid host; " + HOST_RULE);
+        return host.orElse(text);
     }
 
     private static Optional<HostPort> parseHostPort(String text) {
@@ -400,8 +421,10 @@ final class SettingsReader {
             return Optional.empty();
         }
         int port = Integer.parseInt(text.substring(colon + 1));
-        String host = text.substring(0, colon).replaceAll("^\\[|\\]$", "");
-        return port >= 1 && port <= 65_535 ? Optional.of(new HostPort(host, port)) : Optional.empty();
+        String host = text.substring(0, colon);
+        // Without brackets, the last group of an IPv6 address would be taken for the port.
+        boolean valid = port >= 1 && port <= 65_535 && host.equals(HostPort.uriHost(host));
+        return valid ? HostPort.parseHost(host).map(parsed -> new HostPort(parsed, port)) : Optional.empty();
     }
 
     private Sparing sparing(String key) {
@@ -437,7 +460,9 @@ final class SettingsReader {
         try {
             return Optional.of(Path.of(text));
         } catch (InvalidPathException e) {
-            problem(key, "is not a path: " + e.getMessage());
+            boolean ascii = text.chars().allMatch(c -> c < 128);
+            String advice = ascii ? "" : ". Non-ASCII paths need a UTF-8 locale, such as LC_ALL=C.UTF-8";
+            problem(key, "is not a path: " + e.getMessage() + advice);
             return Optional.empty();
         }
     }

@@ -145,7 +145,7 @@ public final class GrpcServer {
                 faults,
                 settings.frontDoor().streamParallelism(),
                 GetLinkResponse.newBuilder()
-                        .setPort(links.port())
+                        .setPort(settings.frontDoor().linkPortForClients(links.port()))
                         .setIdentity(links.identity())
                         .build());
         CoordinatedShutdown.get(system).addTask(CoordinatedShutdown.PhaseServiceUnbind(), "end-streams", () -> {

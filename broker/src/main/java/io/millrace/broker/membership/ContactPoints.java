@@ -8,6 +8,7 @@ import akka.http.javadsl.model.StatusCodes;
 import akka.management.cluster.bootstrap.ClusterBootstrapSettings;
 import akka.management.cluster.bootstrap.SeedNodesInformation;
 import akka.management.cluster.bootstrap.SeedNodesObservation;
+import io.millrace.broker.config.HostPort;
 import io.millrace.controller.metadata.BrokerRegistration;
 import java.time.Duration;
 import java.util.Collection;
@@ -102,6 +103,6 @@ final class ContactPoints {
     }
 
     private static String uri(String host, int port, String what) {
-        return "http://" + (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + port + "/bootstrap/" + what;
+        return "http://" + new HostPort(host, port) + "/bootstrap/" + what;
     }
 }

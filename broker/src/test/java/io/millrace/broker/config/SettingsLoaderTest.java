@@ -178,7 +178,7 @@ class SettingsLoaderTest {
 
         assertThat(settings.cluster().seeds()).containsExactly(new HostPort("a", 1), new HostPort("::1", 2));
         assertThat(settings.cluster().metadataVoters()).containsExactlyInAnyOrder(1, 2, 3);
-        assertThat(seeds(settings)).containsExactlyElementsOf(settings.cluster().seeds());
+        assertThat(seeds(settings)).extracting(HostPort::host).containsExactly("a", "[::1]");
     }
 
     @Test

@@ -1,0 +1,118 @@
+package io.millrace.broker.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+
+import com.typesafe.config.Config;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Hosts and ports in the settings. */
+class AddressSettingsTest {
+    private static final List<String> HOST_SETTINGS = List.of(
+            "cluster.host",
+            "cluster.bind-host",
+            "cluster.seeds-dns",
+            "client.host",
+            "client.advertised-host",
+            "http.host",
+            "http.advertised-host");
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "my_broker",
+                "a_b.example.org",
+                "a b",
+                "-a",
+                "a..b",
+                "a.1b",
+                "bücher",
+                "a/b",
+                "me@a",
+                "a:1:2",
+                "[a]",
+                "[::1",
+                "fe80::1%eth0",
+                "300.1.1.1"
+            })
+    void aHostThatAkkaCannotUseIsRejectedInEverySetting(String host) {
+        HOST_SETTINGS.forEach(key -> assertRejected(key, host));
+        assertRejected("cluster.seeds", host + ":9192");
+        assertRejected("cluster.seeds-dns", host + ":9192");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"localhost", "3f2a9c", "Broker-0.millrace.svc.", "10.0.0.1"})
+    void namesAndIpv4AddressesAreAccepted(String host) {
+        HOST_SETTINGS.forEach(key -> load(key, host));
+        assertThat(load("cluster.seeds", host + ":1").cluster().seeds()).containsExactly(new HostPort(host, 1));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"::1", "[::1]"})
+    void anIpv6AddressIsPrintedAndPassedToAkkaWithOnePairOfBrackets(String host) {
+        BrokerSettings settings =
+                load("cluster.host", host, "client.host", host, "http.host", host, "cluster.seeds", "[::1]:9192");
+
+        assertThat(settings.frontDoor().advertised()).hasToString("[::1]:9092");
+        Config akka = settings.akka().getConfig("akka");
+        assertThat(akka.getString("remote.artery.canonical.hostname")).isEqualTo("[::1]");
+        assertThat(akka.getString("management.http.hostname")).isEqualTo("[::1]");
+        assertThat(akka.getConfigList("discovery.config.services.millrace-seeds.endpoints"))
+                .extracting(seed -> seed.getString("host"))
+                .containsExactly("[::1]");
+    }
+
+    @Test
+    void anIpv6SeedNeedsBracketsAndNoSpellingOfTheWildcardIsAdvertised() {
+        assertRejected("cluster.seeds", "fd00::1:9192");
+        assertRejected("client.host", "0:0:0:0:0:0:0:0");
+    }
+
+    @Test
+    void anAdvertisedPortDoesNotChangeThePortThatIsBound() {
+        BrokerSettings settings = load("client.advertised-port", "19092", "http.advertised-port", "19192");
+
+        assertThat(settings.frontDoor().address().port()).isEqualTo(9092);
+        assertThat(settings.frontDoor().advertised().port()).isEqualTo(19092);
+        assertThat(settings.akka().getInt("akka.management.http.bind-port")).isEqualTo(9192);
+        assertThat(settings.akka().getInt("akka.management.http.port")).isEqualTo(19192);
+    }
+
+    @Test
+    void behindAPortMappingTheLinkPortIsAdvertisedOnlyIfItIsConfigured() {
+        assertThat(load().frontDoor().linkPortForClients(40_000)).isEqualTo(40_000);
+        assertThat(load("client.advertised-port", "1").frontDoor().linkPortForClients(40_000))
+                .isZero();
+        assertThat(load("client.advertised-port", "1", "client.link-port", "2")
+                        .frontDoor()
+                        .linkPortForClients(2))
+                .isEqualTo(2);
+        assertThat(load("client.link-port", "2", "client.advertised-link-port", "3")
+                        .frontDoor()
+                        .linkPortForClients(2))
+                .isEqualTo(3);
+        assertRejected("client.advertised-link-port", "3");
+    }
+
+    private static void assertRejected(String key, String value) {
+        assertThatExceptionOfType(InvalidSettingsException.class)
+                .as("%s = %s", key, value)
+                .isThrownBy(() -> load(key, value))
+                .satisfies(thrown -> assertThat(thrown.problems().get(0)).startsWith("millrace." + key + " "));
+    }
+
+    private static BrokerSettings load(String... keysAndValues) {
+        Map<String, String> overrides = new HashMap<>();
+        for (int i = 0; i < keysAndValues.length; i += 2) {
+            overrides.put("millrace." + keysAndValues[i], keysAndValues[i + 1]);
+        }
+        return SettingsLoader.load(Optional.empty(), Map.of(), overrides);
+    }
+}
