@@ -12,6 +12,7 @@ import org.slf4j.LoggerFactory;
 final class HaltWhenStuck {
     private final Duration timeout;
     private volatile @Nullable Broker current;
+    private volatile boolean betweenRuns;
 
     private HaltWhenStuck(Duration timeout) {
         this.timeout = timeout;
@@ -38,6 +39,16 @@ final class HaltWhenStuck {
         });
     }
 
+    /** Sleeps while no broker runs. A signal to stop during this time counts as an orderly stop. */
+    void sleepBeforeRestart(Duration delay) throws InterruptedException {
+        betweenRuns = true;
+        try {
+            Thread.sleep(delay.toMillis());
+        } finally {
+            betweenRuns = false;
+        }
+    }
+
     /**
      * Makes the exit code of a process that was told to stop, and did, 0: the JVM's own is 143 after SIGTERM, which is that of a
      * process that died of it. A shutdown hook is the last that can say so, and the log's last line is its as well: by now nobody else
@@ -46,7 +57,7 @@ final class HaltWhenStuck {
     private void endWithZeroAfterAnOrderlyStop() {
         Broker broker = current;
         try {
-            if (broker != null && broker.awaitTermination().kind() == Broker.Ended.Kind.STOPPED) {
+            if (betweenRuns || (broker != null && broker.awaitTermination().kind() == Broker.Ended.Kind.STOPPED)) {
                 LoggerFactory.getLogger(Broker.class).info("Stopped");
                 Runtime.getRuntime().halt(0);
             }

@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,7 +25,8 @@ import picocli.CommandLine.Option;
  * The broker process.
  *
  * <p>Exit codes: 0 after an orderly stop; 1 if it must not or cannot run here, or cannot go on (the reason is on standard error); 2 if the command
- * line or the configuration is wrong. A broker that the cluster has removed is started again, in this process.
+ * line or the configuration is wrong. A broker that the cluster has removed is started again, in this process,
+ * with a {@link RestartBackoff}.
  */
 @Command(
         name = "millrace broker",
@@ -42,7 +44,6 @@ public final class Main implements Callable<Integer> {
     static final int EXIT_CONFIGURATION = 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(Main.class);
-    private static final Duration TRY_AGAIN_AFTER = Duration.ofSeconds(5);
 
     @Option(
             names = {"-c", "--config"},
@@ -115,19 +116,27 @@ public final class Main implements Callable<Integer> {
         }
         Logging.configure(settings);
         HaltWhenStuck halting = HaltWhenStuck.install(settings.shutdownTimeout());
+        RestartBackoff backoff = new RestartBackoff();
         boolean hasRun = false;
         while (true) {
             RoomOnDisk.awaitStart(settings.dataDir(), settings.diskReserve());
             Broker.Ended ended;
-            try {
-                ended = runOnce(settings, halting);
+            Duration readyFor;
+            try (Broker broker = Broker.start(settings)) {
+                halting.watch(broker);
+                CompletableFuture<Long> readyNanos =
+                        broker.whenReady().toCompletableFuture().thenApply(ready -> System.nanoTime());
+                ended = broker.awaitTermination();
+                long endNanos = System.nanoTime();
+                readyFor = Duration.ofNanos(endNanos - readyNanos.getNow(endNanos));
             } catch (RefusedException e) {
                 if (!hasRun) {
                     throw e;
                 }
                 // It was possible before: the network may be away, and names with it.
-                LOG.warn("{}; trying again in {} s", e.getMessage(), TRY_AGAIN_AFTER.toSeconds());
-                Thread.sleep(TRY_AGAIN_AFTER.toMillis());
+                Duration delay = backoff.next(Duration.ZERO);
+                LOG.warn("{}; trying again in {} s", e.getMessage(), delay.toSeconds());
+                halting.sleepBeforeRestart(delay);
                 continue;
             }
             hasRun = true;
@@ -137,17 +146,12 @@ public final class Main implements Callable<Integer> {
                 LOG.error("{}", ended.reason());
                 return EXIT_REFUSED;
             }
-            LOG.warn("{}; starting again", ended.reason());
+            Duration delay = backoff.next(readyFor);
+            LOG.warn("{}; starting again in {} s", ended.reason(), delay.toSeconds());
+            halting.sleepBeforeRestart(delay);
             if (ended.kind() == Broker.Ended.Kind.OUT_OF_SPACE) {
                 RoomOnDisk.await(settings.dataDir(), settings.diskReserve());
             }
-        }
-    }
-
-    private static Broker.Ended runOnce(BrokerSettings settings, HaltWhenStuck halting) throws InterruptedException {
-        try (Broker broker = Broker.start(settings)) {
-            halting.watch(broker);
-            return broker.awaitTermination();
         }
     }
 }
