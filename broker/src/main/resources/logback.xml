@@ -32,6 +32,8 @@
   <logger name="akka.actor.CoordinatedShutdown" level="ERROR"/>
   <!-- Each unanswered question to a seed; FoundingDecider and VoterDecider say whom a start waits for. -->
   <logger name="akka.management.cluster.bootstrap" level="OFF"/>
+  <!-- Logs accept errors in a tight loop when file descriptors run out. FILE_DESCRIPTORS_LOW reports that once. -->
+  <logger name="akka.io.TcpListener" level="OFF"/>
   <!-- Warns of every start that LevelDB is a local journal: here each broker's is its own, by design. -->
   <logger name="akka.persistence" level="ERROR"/>
 </configuration>

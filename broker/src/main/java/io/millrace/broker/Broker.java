@@ -9,21 +9,18 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.data.DataDirectory;
 import io.millrace.broker.data.RefusedException;
 import io.millrace.broker.health.FileDescriptors;
+import io.millrace.broker.health.MemoryLimit;
 import io.millrace.broker.management.ManagementBackend;
 import io.millrace.broker.membership.FoundingRoutes;
 import io.millrace.broker.membership.Removal;
 import io.millrace.broker.membership.ReplicationLinks;
 import io.millrace.broker.metrics.BrokerMetrics;
 import io.millrace.partition.journal.JournalForces;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -93,12 +90,13 @@ public final class Broker implements AutoCloseable {
                 settings.cluster().address(),
                 settings.dataDir().toAbsolutePath().normalize());
         FileDescriptors.ofProcess().adviceAtStart().ifPresent(LOG::info);
+        MemoryLimit.ofProcess().warningAtStart().ifPresent(LOG::warn);
         DataDirectory directory = DataDirectory.open(
                 settings.dataDir(), settings.brokerId(), settings.cluster().name());
         BrokerLinks links = null;
         try {
             PortCheck.check(settings);
-            prepareNativeLibraries(directory.nativeLibraries());
+            NativeLibraries.load(directory.nativeLibraries());
             Readiness readiness = new Readiness();
             ManagementBackend management = new ManagementBackend();
             links = BrokerLinks.open(settings, () -> directory.clusterId().orElse(""));
@@ -112,6 +110,7 @@ public final class Broker implements AutoCloseable {
                                             FoundingRoutes.DIRECTORY_ID,
                                             ConfigValueFactory.fromAnyRef(directory.directoryId()))),
                             management,
+                            links.limits(),
                             new JournalForces(metrics::journalForced)));
             long systemNanos = System.nanoTime();
             var unused = readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
@@ -186,7 +185,11 @@ public final class Broker implements AutoCloseable {
                     "This broker and others could not reach each other: it is no member of the cluster any more");
         }
         if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.clusterJoinUnsuccessfulReason())) {
-            return new Ended(Ended.Kind.NOT_JOINED, "The brokers that knew a cluster do not answer any more");
+            return new Ended(
+                    Ended.Kind.NOT_JOINED,
+                    "This broker could not join the cluster in time. If this repeats, check that the other"
+                            + " brokers are running and can reach it at "
+                            + system.address().hostPort() + " (millrace.cluster.host and port)");
         }
         return new Ended(Ended.Kind.STOPPED, "stopped");
     }
@@ -206,23 +209,5 @@ public final class Broker implements AutoCloseable {
     private static long uptimeMillisAt(long nanos) {
         long uptime = java.lang.management.ManagementFactory.getRuntimeMXBean().getUptime();
         return uptime - Duration.ofNanos(System.nanoTime() - nanos).toMillis();
-    }
-
-    /**
-     * LevelDB unpacks its library into a new file at each start and deletes it at an orderly end: those of killed processes are
-     * deleted here, since nobody else can be using this directory.
-     */
-    private static void prepareNativeLibraries(Path directory) {
-        try {
-            Files.createDirectories(directory);
-            try (Stream<Path> old = Files.list(directory)) {
-                for (Path file : old.toList()) {
-                    Files.deleteIfExists(file);
-                }
-            }
-        } catch (IOException e) {
-            throw new RefusedException("cannot write to " + directory + ": " + e.getMessage(), e);
-        }
-        System.setProperty("library.leveldbjni.path", directory.toAbsolutePath().toString());
     }
 }

@@ -355,6 +355,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                         settings.diskReserve(),
                         diskReport,
                         FileDescriptors::ofProcess,
+                        links.limits()::reached,
                         clocks),
                 Clock.systemUTC(),
                 behavior -> context.spawn(behavior, "health-watch"));

@@ -4,22 +4,26 @@ import akka.actor.typed.Scheduler;
 import akka.dispatch.ExecutionContexts;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.data.RefusedException;
+import io.millrace.broker.health.FileDescriptors;
 import io.millrace.broker.link.ClientLinks;
 import io.millrace.broker.membership.ReplicationLinks;
+import io.millrace.broker.network.ConnectionLimits;
 import io.millrace.partition.link.PeerLinks;
 import java.io.Closeable;
 import java.time.Duration;
 import java.util.function.Supplier;
 
 /** The ports that the broker looks after itself; all others are Akka's. */
-record BrokerLinks(PeerLinks peers, ClientLinks clients) implements Closeable {
+record BrokerLinks(PeerLinks peers, ClientLinks clients, ConnectionLimits limits) implements Closeable {
     private static final Duration RELIEF_DELAY = Duration.ofMillis(20);
 
     /** @throws RefusedException if a port cannot be had */
     static BrokerLinks open(BrokerSettings settings, Supplier<String> clusterId) {
-        PeerLinks peers = ReplicationLinks.open(settings, clusterId);
+        ConnectionLimits limits =
+                new ConnectionLimits(settings, FileDescriptors.ofProcess().max());
+        PeerLinks peers = ReplicationLinks.open(settings, clusterId, limits::admitReplication);
         try {
-            return new BrokerLinks(peers, ClientLinks.open(settings));
+            return new BrokerLinks(peers, ClientLinks.open(settings, limits::admitNativeClient), limits);
         } catch (RefusedException e) {
             peers.close();
             throw e;

@@ -11,6 +11,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import org.xbill.DNS.AAAARecord;
 import org.xbill.DNS.ARecord;
 import org.xbill.DNS.DClass;
 import org.xbill.DNS.Flags;
@@ -57,7 +58,10 @@ final class NameServer implements AutoCloseable {
 
     private static Record address(Name owner, String ip) {
         try {
-            return new ARecord(owner, DClass.IN, TTL, InetAddress.getByName(ip));
+            InetAddress address = InetAddress.getByName(ip);
+            return ip.contains(":")
+                    ? new AAAARecord(owner, DClass.IN, TTL, address)
+                    : new ARecord(owner, DClass.IN, TTL, address);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

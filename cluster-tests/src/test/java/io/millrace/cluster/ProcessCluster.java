@@ -198,7 +198,13 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** @param javaOptions for its JVM, separated by spaces */
     void start(int id, String javaOptions) throws IOException {
+        startThrough(id, List.of(), javaOptions);
+    }
+
+    /** @param wrapper a command that executes its arguments, such as {@code env} */
+    void startThrough(int id, List<String> wrapper, String javaOptions) throws IOException {
         ProcessBuilder builder = broker(configOf(id), outputOf(id));
+        builder.command().addAll(0, wrapper);
         builder.environment().merge("MILLRACE_JAVA_OPTS", javaOptions, (usual, more) -> usual + " " + more);
         brokers.put(id, started(builder));
     }

@@ -9,6 +9,7 @@ import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
+import io.millrace.protocol.ByteSize;
 import java.io.IOException;
 import java.net.URL;
 import java.nio.file.Files;
@@ -38,6 +39,8 @@ public final class SettingsLoader {
     /** Variables of that prefix that are no settings: those of the launcher ({@code bin/millrace}) and of the client. */
     private static final Pattern NOT_A_SETTING =
             Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*)");
+
+    private static final long SMALL_HEAP_BYTES = 768L << 20;
 
     private final List<String> problems = new ArrayList<>();
     private final Config reference = ConfigFactory.defaultReference();
@@ -81,6 +84,7 @@ public final class SettingsLoader {
             return fromOverrides(overrides)
                     .withFallback(fromEnvironment(environment))
                     .withFallback(fromFile)
+                    .withFallback(defaultsForHeap(Runtime.getRuntime().maxMemory()))
                     .withFallback(ownReferences())
                     .withFallback(reference)
                     .resolve();
@@ -88,6 +92,19 @@ public final class SettingsLoader {
             problems.add(String.valueOf(e.getMessage()));
             throw new InvalidSettingsException(problems);
         }
+    }
+
+    /** Returns smaller request and response buffers for a heap that the defaults in reference.conf would overflow. */
+    private static Config defaultsForHeap(long heapBytes) {
+        if (heapBytes >= SMALL_HEAP_BYTES) {
+            return ConfigFactory.empty();
+        }
+        return ConfigFactory.parseMap(
+                Map.of(
+                        "millrace.client.pending-bytes", heapBytes / 8,
+                        "millrace.client.answer-bytes", heapBytes / 8,
+                        "millrace.client.connection-bytes", heapBytes / 16),
+                "default for a heap of " + ByteSize.text(heapBytes));
     }
 
     /**

@@ -3,6 +3,7 @@ package io.millrace.broker.disk;
 import io.millrace.partition.journal.JournalRoom;
 import io.millrace.protocol.ByteSize;
 import java.io.IOException;
+import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -49,7 +50,9 @@ public final class RoomOnDisk {
             made = made.getParent(); // a first start
         }
         try {
-            return Files.getFileStore(made).getUsableSpace() > bytes;
+            FileStore store = Files.getFileStore(made);
+            // A read-only file system may report no free space. Waiting does not help, and the start names the cause.
+            return store.getUsableSpace() > bytes || store.isReadOnly();
         } catch (IOException e) {
             LOG.warn("Cannot tell how much room there is on the disk: {}", e.toString());
             return true; // the start will tell what is wrong

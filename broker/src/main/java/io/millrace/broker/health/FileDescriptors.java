@@ -2,6 +2,8 @@ package io.millrace.broker.health;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import java.lang.management.ManagementFactory;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Locale;
 import java.util.Optional;
 
@@ -23,9 +25,16 @@ public record FileDescriptors(long open, long max) {
 
     /** Of this process; on systems that do not tell, {@link #UNKNOWN}. */
     public static FileDescriptors ofProcess() {
-        return ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system
-                ? new FileDescriptors(system.getOpenFileDescriptorCount(), system.getMaxFileDescriptorCount())
-                : UNKNOWN;
+        if (!(ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system)) {
+            return UNKNOWN;
+        }
+        long max = system.getMaxFileDescriptorCount();
+        try {
+            return new FileDescriptors(system.getOpenFileDescriptorCount(), max);
+        } catch (InternalError e) {
+            // Counting opens /proc/self/fd, which fails when no descriptor is left, or when /proc is not mounted.
+            return Files.isDirectory(Path.of("/proc/self/fd")) ? new FileDescriptors(max, max) : UNKNOWN;
+        }
     }
 
     /** Whether so few are left that a restart, or some more partitions, may find none. */

@@ -57,6 +57,7 @@ final class HealthCheck {
             DiskReserve reserve,
             DiskReport.State disk,
             FileDescriptors files,
+            List<String> connectionLimitsReached,
             SortedMap<Integer, Duration> clockDifferences) {}
 
     /** @param committed of partitions led here, the commit index now: for {@link Seen#committedBefore} of a later look */
@@ -115,6 +116,7 @@ final class HealthCheck {
                     seen.files().open() + " files and connections are open, and no more than "
                             + seen.files().max() + " can be");
         }
+        seen.connectionLimitsReached().forEach(limit -> found(Problem.CONNECTION_LIMIT_REACHED, self, limit));
     }
 
     private void brokers() {

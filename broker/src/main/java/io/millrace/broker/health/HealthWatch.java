@@ -63,6 +63,7 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
             DiskReserve reserve,
             DiskReport disk,
             Supplier<FileDescriptors> files,
+            Supplier<List<String>> connectionLimitsReached,
             Clocks clocks) {}
 
     private final Sources sources;
@@ -169,6 +170,7 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
                 sources.reserve(),
                 sources.disk().state(),
                 sources.files().get(),
+                sources.connectionLimitsReached().get(),
                 sources.clocks().differences()));
         HealthReport report = history.report(sources.brokerId(), clock.instant(), result.findings(), result.figures());
         health.is(report);

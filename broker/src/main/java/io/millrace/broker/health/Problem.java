@@ -60,7 +60,11 @@ public enum Problem {
     FILE_DESCRIPTORS_LOW(
             Severity.WARNING,
             "Let the process open more files (ulimit -n, LimitNOFILE of systemd; three for each replica) and restart the broker. With none"
-                    + " left, replicas fail and clients cannot connect.");
+                    + " left, replicas fail and clients cannot connect."),
+    CONNECTION_LIMIT_REACHED(
+            Severity.WARNING,
+            "The port rejects new connections until others close. Find the clients that hold them (the broker's"
+                    + " log names a rejected one), or raise ulimit -n and restart the broker.");
 
     /** How bad it is. */
     public enum Severity {

@@ -15,6 +15,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -46,16 +47,18 @@ public final class ClientLinks implements Closeable {
      *
      * @throws RefusedException if the port cannot be had
      */
-    public static ClientLinks open(BrokerSettings settings) {
+    public static ClientLinks open(BrokerSettings settings, Predicate<SocketChannel> admission) {
         int port = settings.frontDoor().linkPort();
         InetSocketAddress listen =
                 new InetSocketAddress(settings.frontDoor().address().host(), port);
         try {
             Acceptor door = Acceptor.bind(
-                    listen, trouble -> LOG.warn("Cannot take a client's connection: {}", trouble.getMessage()));
+                    listen,
+                    admission,
+                    trouble -> LOG.warn("Cannot take a client's connection: {}", trouble.getMessage()));
             if (port == 0 && settings.needsPort(door.port())) {
                 try (door) { // which keeps the port until there is another
-                    return open(settings);
+                    return open(settings, admission);
                 }
             }
             return new ClientLinks(door);

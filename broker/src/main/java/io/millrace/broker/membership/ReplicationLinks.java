@@ -13,11 +13,13 @@ import io.millrace.broker.data.RefusedException;
 import io.millrace.partition.link.PeerLinks;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -39,7 +41,8 @@ public final class ReplicationLinks {
     private ReplicationLinks() {}
 
     /** @throws RefusedException if the port cannot be had */
-    public static PeerLinks open(BrokerSettings settings, Supplier<String> clusterId) {
+    public static PeerLinks open(
+            BrokerSettings settings, Supplier<String> clusterId, Predicate<SocketChannel> admission) {
         BrokerSettings.Cluster cluster = settings.cluster();
         InetSocketAddress listen = new InetSocketAddress(cluster.bind().host(), cluster.bindReplicationPort());
         String outboundHost = settings.akka().getString(OUTBOUND_HOST);
@@ -50,10 +53,11 @@ public final class ReplicationLinks {
                     cluster.name() + "@" + cluster.address(),
                     clusterId,
                     FRAME_BYTES_MAX,
-                    QUEUE_BYTES_MAX));
+                    QUEUE_BYTES_MAX,
+                    admission));
             if (cluster.bindReplicationPort() == 0 && settings.needsPort(links.port())) {
                 try (links) { // which keeps the port until there is another
-                    return open(settings, clusterId);
+                    return open(settings, clusterId, admission);
                 }
             }
             return links;

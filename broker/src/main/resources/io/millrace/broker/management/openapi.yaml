@@ -780,6 +780,7 @@ components:
             - BROKER_DOWN
             - DISK_LOW
             - FILE_DESCRIPTORS_LOW
+            - CONNECTION_LIMIT_REACHED
             - CLOCK_SKEW
         severity: {enum: [WARNING, CRITICAL]}
         count: {$ref: "#/components/schemas/Count"}

@@ -122,6 +122,7 @@ class HealthCheckTest {
                 RESERVE,
                 disk,
                 files,
+                List.of(),
                 clockDifferences));
     }
 

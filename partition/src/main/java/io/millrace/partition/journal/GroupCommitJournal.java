@@ -34,6 +34,15 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
     private final LevelDb db;
     private final GroupCommit commits;
 
+    /**
+     * Loads LevelDB's native library now instead of at its first use.
+     *
+     * @throws LinkageError if the library cannot be loaded
+     */
+    public static void loadNativeLibrary() {
+        LevelDb.loadNativeLibrary();
+    }
+
     /** @param config the plugin's section */
     public GroupCommitJournal(Config config) {
         File directory = new File(config.getString("dir"));

@@ -11,6 +11,7 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.fusesource.leveldbjni.JniDBFactory;
+import org.fusesource.leveldbjni.internal.NativeDB;
 import org.iq80.leveldb.DB;
 import org.iq80.leveldb.DBIterator;
 import org.iq80.leveldb.Options;
@@ -44,6 +45,10 @@ final class LevelDb implements AutoCloseable {
     private LevelDb(DB db, LongSupplier freeBytes) {
         this.db = db;
         this.freeBytes = freeBytes;
+    }
+
+    static void loadNativeLibrary() {
+        NativeDB.LIBRARY.load();
     }
 
     /** Made if there is none. Its disk must have {@link JournalRoom}. */

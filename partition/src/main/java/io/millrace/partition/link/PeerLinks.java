@@ -20,6 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -49,6 +50,7 @@ public final class PeerLinks implements Links, Closeable {
      * @param clusterId empty while it is not known: there are no links then
      * @param frameBytesMax the largest that is taken
      * @param queueBytesMax that wait for one peer; more are lost
+     * @param admission whether to keep a connection that was just accepted
      */
     public record Settings(
             InetSocketAddress listen,
@@ -56,7 +58,8 @@ public final class PeerLinks implements Links, Closeable {
             String self,
             Supplier<String> clusterId,
             int frameBytesMax,
-            long queueBytesMax) {}
+            long queueBytesMax,
+            Predicate<SocketChannel> admission) {}
 
     /**
      * @param tickMillis from one look at all links to the next
@@ -97,6 +100,7 @@ public final class PeerLinks implements Links, Closeable {
     static PeerLinks open(Settings settings, Pace pace) throws IOException {
         Acceptor door = Acceptor.bind(
                 settings.listen(),
+                settings.admission(),
                 trouble -> LOG.warn("Cannot take a connection of another broker: {}", trouble.getMessage()));
         try {
             return new PeerLinks(settings, pace, door);

@@ -737,14 +737,15 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     /**
      * Stays, so that everybody who asks hears why. What was written last may be there or not: a restart of the broker opens the
-     * log again, and nothing else – unless there was no room, and is again.
+     * log again, and nothing else – unless there was no room, and is again, or file descriptors had run out.
      */
     private void fail(String why) {
         if (problem == null) {
             getContext().getLog().error("{} has failed: {}", spec.id(), why);
             end(why);
             getContext().stop(raft); // it must not lead what nobody can use, nor vote
-            if (outOfSpace) {
+            // Java reports EMFILE and ENFILE only as text.
+            if (outOfSpace || why.contains("Too many open files")) {
                 timers.startSingleTimer(LookForRoom.INSTANCE, life.reopenAfter());
             }
         }
@@ -755,7 +756,12 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             timers.startSingleTimer(LookForRoom.INSTANCE, life.reopenAfter());
             return this;
         }
-        getContext().getLog().info("{} is opened again: there is room on the disk", spec.id());
+        getContext()
+                .getLog()
+                .info(
+                        "{} is opened again: {}",
+                        spec.id(),
+                        outOfSpace ? "there is room on the disk" : "file descriptors may be available now");
         return beginAnew();
     }
 

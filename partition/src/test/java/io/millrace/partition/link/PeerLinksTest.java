@@ -52,7 +52,8 @@ class PeerLinksTest {
                         self,
                         () -> clusterId,
                         4 << 20,
-                        64L << 20),
+                        64L << 20,
+                        connection -> true),
                 new PeerLinks.Pace(10, 20, 500));
         open.add(links);
         return links;

@@ -8,6 +8,7 @@ import java.nio.channels.SelectionKey;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Lets others in, at one port. */
@@ -19,12 +20,15 @@ public final class Acceptor implements LinkChannel {
     }
 
     private final ServerSocketChannel channel;
+    private final Predicate<SocketChannel> admission;
     private final Consumer<IOException> onTrouble;
+    private boolean failing;
     private @Nullable SelectionKey key;
     private @Nullable Host host;
 
-    private Acceptor(ServerSocketChannel channel, Consumer<IOException> onTrouble) {
+    private Acceptor(ServerSocketChannel channel, Predicate<SocketChannel> admission, Consumer<IOException> onTrouble) {
         this.channel = channel;
+        this.admission = admission;
         this.onTrouble = onTrouble;
     }
 
@@ -32,15 +36,18 @@ public final class Acceptor implements LinkChannel {
      * Has the port from now on; lets nobody in yet.
      *
      * @param address with port 0: any that is free
-     * @param onTrouble hears why somebody could not be let in, as when there are too many files open
+     * @param admission whether to keep a connection that was just accepted; it is closed otherwise
+     * @param onTrouble receives the first of consecutive accept failures, such as "Too many open files"
      * @throws IOException if nobody can listen there
      */
-    public static Acceptor bind(InetSocketAddress address, Consumer<IOException> onTrouble) throws IOException {
+    public static Acceptor bind(
+            InetSocketAddress address, Predicate<SocketChannel> admission, Consumer<IOException> onTrouble)
+            throws IOException {
         ServerSocketChannel channel = ServerSocketChannel.open();
         try {
             channel.bind(address);
             channel.configureBlocking(false);
-            return new Acceptor(channel, onTrouble);
+            return new Acceptor(channel, admission, onTrouble);
         } catch (IOException e) {
             LinkChannel.closeQuietly(channel);
             throw e;
@@ -78,15 +85,23 @@ public final class Acceptor implements LinkChannel {
             if (caller != null && takes != null) {
                 letIn(caller, takes);
             }
+            failing = false;
         } catch (IOException e) {
-            onTrouble.accept(e);
+            if (!failing) {
+                onTrouble.accept(e);
+            }
+            failing = true;
             if (open != null) {
                 open.interestOps(0); // until the next retry
             }
         }
     }
 
-    private static void letIn(SocketChannel caller, Host host) throws IOException {
+    private void letIn(SocketChannel caller, Host host) throws IOException {
+        if (!admission.test(caller)) {
+            LinkChannel.closeQuietly(caller);
+            return;
+        }
         try {
             caller.configureBlocking(false);
             caller.setOption(StandardSocketOptions.TCP_NODELAY, true);
