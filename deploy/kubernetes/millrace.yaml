@@ -1,7 +1,7 @@
 # Three brokers. UNTESTED: there was no cluster to run it in.
 #
 # A pod's number, plus one, is its broker's; its name in the headless service is its address, and the service's name finds all of them. More brokers:
-# replicas: 4 and so on; metadata-voters stay as they are. Each wants a node of its own.
+# replicas: 4 and so on; leave metadata-voters unchanged. Each wants a node of its own.
 apiVersion: v1
 kind: Service
 metadata:

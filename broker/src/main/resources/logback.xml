@@ -30,6 +30,8 @@
   <logger name="akka.cluster.sharding" level="ERROR"/>
   <!-- Brokers that stop together: the last one cannot be told that its leaving was seen, and waits for that in vain. -->
   <logger name="akka.actor.CoordinatedShutdown" level="ERROR"/>
+  <!-- Logs accept errors in a tight loop when file descriptors run out. FILE_DESCRIPTORS_LOW reports that once. -->
+  <logger name="akka.io.TcpListener" level="OFF"/>
   <!-- Warns of every start that LevelDB is a local journal: here each broker's is its own, by design. -->
   <logger name="akka.persistence" level="ERROR"/>
 </configuration>

@@ -60,6 +60,8 @@ public enum FailureReason {
     BUFFER_FULL(Effect.REFUSED),
     /** The record was not written because another record of its atomic batch is invalid. Metadata: record_index. */
     BATCH_ABORTED(Effect.REFUSED),
+    /** The library of a compression codec cannot be loaded in this process. The records themselves are intact. */
+    COMPRESSION_UNAVAILABLE(Effect.REFUSED),
     /** The client, or the producer, was closed first. */
     CLOSED(Effect.REFUSED),
     /** The calling thread was interrupted while it waited; the call itself may go on. */

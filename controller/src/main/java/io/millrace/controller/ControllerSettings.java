@@ -15,8 +15,8 @@ import java.util.Optional;
  * @param retryDelayMax and never more
  * @param claimTimeout after which a claim that was not answered is made again
  * @param deposedPause how long a controller that found itself superseded lets the other one rule before it claims
- *     again. Longer than the split brain resolver needs to decide which side of a split goes on: by then the
- *     controller of the other side is gone, and only one of the two ever comes to the end of the pause
+ *     again. Only a controller that can reach the metadata quorum succeeds, so the pause merely limits how often
+ *     two of them take turns
  * @param decisionsKept for inspection
  * @param cycle how often it looks what is to be done although nobody has asked for it
  * @param leaderBalance empty: leaders are moved only for who asks

@@ -20,13 +20,12 @@ final class AkkaOverlay {
         HostPort cluster = s.cluster().address();
         HostPort http = s.http().advertised();
         Map<String, Object> overlay = new HashMap<>();
-        overlay.put("akka.remote.artery.canonical.hostname", cluster.host());
+        overlay.put("akka.remote.artery.canonical.hostname", HostPort.uriHost(cluster.host()));
         overlay.put("akka.remote.artery.canonical.port", cluster.port());
         overlay.put("akka.remote.artery.bind.hostname", s.cluster().bind().host());
         overlay.put("akka.remote.artery.bind.port", s.cluster().bind().port());
         overlay.put("akka.cluster.roles", List.of(BrokerRole.of(s.brokerId())));
-
-        overlay.put("akka.management.http.hostname", http.host());
+        overlay.put("akka.management.http.hostname", HostPort.uriHost(http.host()));
         overlay.put("akka.management.http.port", http.port());
         overlay.put("akka.management.http.bind-hostname", s.http().address().host());
         overlay.put("akka.management.http.bind-port", s.http().address().port());

@@ -9,6 +9,7 @@ import com.typesafe.config.ConfigUtil;
 import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueFactory;
 import com.typesafe.config.ConfigValueType;
+import io.millrace.protocol.ByteSize;
 import java.io.IOException;
 import java.net.URL;
 import java.nio.file.Files;
@@ -39,13 +40,21 @@ public final class SettingsLoader {
     private static final Pattern NOT_A_SETTING =
             Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*)");
 
+    private static final long SMALL_HEAP_BYTES = 768L << 20;
+
     private final List<String> problems = new ArrayList<>();
     private final Config reference = ConfigFactory.defaultReference();
     /** All leaves below {@code millrace}, by key, with their defaults. */
     private final Map<String, ConfigValue> known = new TreeMap<>();
 
     private SettingsLoader() {
-        reference.getConfig(ROOT).entrySet().forEach(entry -> known.put(ROOT + "." + entry.getKey(), entry.getValue()));
+        // Not from the resolved reference, in which system properties add keys and replace lists by strings.
+        ConfigFactory.defaultReferenceUnresolved()
+                .withOnlyPath(ROOT)
+                .resolve()
+                .getConfig(ROOT)
+                .entrySet()
+                .forEach(entry -> known.put(ROOT + "." + entry.getKey(), entry.getValue()));
     }
 
     /**
@@ -81,6 +90,7 @@ public final class SettingsLoader {
             return fromOverrides(overrides)
                     .withFallback(fromEnvironment(environment))
                     .withFallback(fromFile)
+                    .withFallback(defaultsForHeap(Runtime.getRuntime().maxMemory()))
                     .withFallback(ownReferences())
                     .withFallback(reference)
                     .resolve();
@@ -88,6 +98,19 @@ public final class SettingsLoader {
             problems.add(String.valueOf(e.getMessage()));
             throw new InvalidSettingsException(problems);
         }
+    }
+
+    /** Returns smaller request and response buffers for a heap that the defaults in reference.conf would overflow. */
+    private static Config defaultsForHeap(long heapBytes) {
+        if (heapBytes >= SMALL_HEAP_BYTES) {
+            return ConfigFactory.empty();
+        }
+        return ConfigFactory.parseMap(
+                Map.of(
+                        "millrace.client.pending-bytes", heapBytes / 8,
+                        "millrace.client.answer-bytes", heapBytes / 8,
+                        "millrace.client.connection-bytes", heapBytes / 16),
+                "default for a heap of " + ByteSize.text(heapBytes));
     }
 
     /**

@@ -73,15 +73,15 @@ public final class JsonActions {
      * Fails with a {@link io.millrace.broker.FailureException}.
      *
      * @param json the request
-     * @return the response
+     * @return the response's fields
      * @throws io.millrace.broker.FailureException if it cannot be done
      */
-    public CompletionStage<? extends Message> perform(String name, String json) {
+    public CompletionStage<Map<String, Object>> perform(String name, String json) {
         Action action = actions.get(name);
         if (action == null) {
             throw new IllegalArgumentException(name);
         }
-        return action.perform(json);
+        return action.perform(json).thenApply(ProtoJson::fields);
     }
 
     @SuppressWarnings("unchecked") // A builder of one type of message builds that type.

@@ -11,7 +11,7 @@ final class Changes {
         JsonActions actions = parts.actions();
         return actions.names().stream()
                 .map(name -> Endpoint.post("/api/v1/actions/" + name, asked -> actions.perform(name, asked.body())
-                        .thenApply(response -> Json.ok(ProtoJson.fields(response)))))
+                        .thenApply(Json::ok)))
                 .toList();
     }
 }

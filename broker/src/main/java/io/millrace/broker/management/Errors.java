@@ -2,6 +2,7 @@ package io.millrace.broker.management;
 
 import akka.http.javadsl.model.HttpResponse;
 import io.millrace.broker.grpc.HttpErrors;
+import io.millrace.broker.grpc.ProtoJson;
 import java.util.Map;
 
 /** How a page, or a change, says that it cannot be had. */

@@ -12,6 +12,7 @@ import akka.discovery.Discovery;
 import akka.discovery.Lookup;
 import akka.discovery.ServiceDiscovery;
 import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.HostPort;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.data.ClusterRecord;
 import io.millrace.broker.data.RefusedException;
@@ -253,11 +254,10 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         if (!checked.unreachable().isEmpty()) {
             return waitBecause("cannot connect to the members at " + checked.unreachable());
         }
-        String host = checked.peer().host();
-        String literal = host.contains(":") ? "[" + host + "]" : host;
+        String host = HostPort.uriHost(checked.peer().host());
         cluster.manager()
                 .tell(Join.create(new Address(
-                        "akka", settings.name(), literal, checked.peer().port())));
+                        "akka", settings.name(), host, checked.peer().port())));
         return this;
     }
 

@@ -133,6 +133,7 @@ class HealthCheckTest {
                 RESERVE,
                 disk,
                 files,
+                List.of(),
                 clockDifferences));
     }
 

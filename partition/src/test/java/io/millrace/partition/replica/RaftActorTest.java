@@ -157,6 +157,15 @@ class RaftActorTest {
     }
 
     @Test
+    void aMessageOfAnotherClusterIsIgnored() {
+        awaitStart();
+        member.tell(new RaftCommand.Deliver(
+                new PeerMessage("other", peer.getRef(), new Message.VoteRequest(SECOND, SELF, 9, LogPosition.ZERO))));
+        askForVote(SECOND, 1);
+        assertThat(answer()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 1, true));
+    }
+
+    @Test
     void whoStopsHasItsLogOpenNoMore() {
         awaitStart();
         assertThat(openLogs.after("")).isPresent();

@@ -1,4 +1,4 @@
-package io.millrace.broker.management;
+package io.millrace.broker.grpc;
 
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
@@ -16,12 +16,12 @@ import java.util.regex.Pattern;
  * The conversion of gRPC responses to the JSON conventions in {@code openapi.yaml}. Protobuf's own printer does not
  * follow them: it prints 64-bit integers as strings and omits unset fields.
  */
-final class ProtoJson {
+public final class ProtoJson {
     private static final Pattern UNDERSCORE = Pattern.compile("_(.)");
 
     private ProtoJson() {}
 
-    /** Returns all fields as values that {@link Json} can write. An unset optional field becomes null. */
+    /** Returns all fields as values that Jackson can write. An unset optional field becomes null. */
     static Map<String, Object> fields(Message message) {
         Map<String, Object> fields = new LinkedHashMap<>();
         for (FieldDescriptor field : message.getDescriptorForType().getFields()) {
@@ -38,7 +38,7 @@ final class ProtoJson {
     }
 
     /** Returns the data of a gRPC error with its snake_case keys in lowerCamelCase. */
-    static Map<String, String> errorData(Map<String, String> data) {
+    public static Map<String, String> errorData(Map<String, String> data) {
         Map<String, String> renamed = new TreeMap<>();
         data.forEach((key, value) -> renamed.put(
                 UNDERSCORE.matcher(key).replaceAll(match -> match.group(1).toUpperCase(Locale.ROOT)), value));
