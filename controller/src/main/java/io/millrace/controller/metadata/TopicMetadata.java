@@ -79,7 +79,7 @@ public record TopicMetadata(
     }
 
     /** Whether the cluster itself owns this topic, as it does {@code __groups}. */
-    public boolean isInternal() {
+    public boolean hasInternalName() {
         return TopicName.isInternal(name);
     }
 

@@ -217,7 +217,7 @@ public final class ReplicaMoves {
     /** An internal topic goes from one replica directly to three, because two replicas tolerate no failure. */
     private boolean shouldGrow(TopicMetadata topic, int partition) {
         List<Integer> current = topic.replicas(partition);
-        return topic.isInternal()
+        return topic.hasInternalName()
                 && topic.target(partition).isEmpty()
                 && current.size() < INTERNAL_REPLICAS
                 && candidates.size() >= INTERNAL_REPLICAS
