@@ -652,6 +652,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         HostPort http = settings.http().advertised();
         return new ControllerCommand.RegisterBroker(
                 dataDirectory.clusterId(),
+                dataDirectory.isRegistered(),
                 BrokerLiveness.addressOf(getContext().getSystem()),
                 new BrokerRegistration(
                         settings.brokerId(),

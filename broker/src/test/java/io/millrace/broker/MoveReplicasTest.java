@@ -71,7 +71,7 @@ class MoveReplicasTest extends WithOneBroker {
                                 .build()))
                         .data()
                         .get("problem"))
-                .contains("votes on the cluster's metadata");
+                .contains("is a metadata voter");
         assertThat(failure(() -> admin.undrainBroker(UndrainBrokerRequest.newBuilder()
                                 .setBrokerId(self() + 1)
                                 .build()))

@@ -19,10 +19,7 @@ class MembershipTest {
     @Test
     void anyMajorityBootstrapsAndAForgottenConfigurationFileDoesNoHarm(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
-            cluster.start(2);
-            cluster.start(3);
-            cluster.awaitReady(2);
-            cluster.awaitReady(3);
+            cluster.startAll(List.of(2, 3));
             createTopic(cluster, "kept", 2);
             assertThat(cluster.administer(
                                     "produce",
@@ -79,11 +76,7 @@ class MembershipTest {
             for (int id : List.of(2, 3)) {
                 cluster.kill(id);
             }
-            for (int id : List.of(2, 3)) {
-                cluster.start(id);
-            }
-            cluster.awaitReady(2);
-            cluster.awaitReady(3);
+            cluster.startAll(List.of(2, 3));
             cluster.resume(1);
             awaitAllTogether(cluster);
             createTopic(cluster, "afterwards", 3);

@@ -211,13 +211,16 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     public void startAll() throws IOException, InterruptedException {
+        startAll(IntStream.rangeClosed(1, size).boxed().toList());
+    }
+
+    /** Starts these brokers together and waits until they are ready. */
+    public void startAll(List<Integer> ids) throws IOException, InterruptedException {
         ClassArchive.makeIfMissing(HOME);
-        for (int id = 1; id <= size; id++) {
+        for (int id : ids) {
             start(id);
         }
-        for (int id = 1; id <= size; id++) {
-            awaitReady(id);
-        }
+        ids.forEach(this::awaitReady);
     }
 
     /** A broker process with any configuration; its output goes to a file. */

@@ -102,10 +102,12 @@ public sealed interface ControllerCommand extends ControlMessage {
      * {@link ControllerReply.OutcomeUnknown}.
      *
      * @param clusterId the cluster that its data belongs to; empty if it has none yet
+     * @param registeredBefore whether its data directory has ever been registered, and so may hold replicas
      * @param memberAddress its own, by {@link BrokerLiveness#addressOf}
      */
     record RegisterBroker(
             Optional<String> clusterId,
+            boolean registeredBefore,
             String memberAddress,
             BrokerRegistration broker,
             long timeoutMillis,

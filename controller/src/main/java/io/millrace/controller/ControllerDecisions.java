@@ -285,7 +285,7 @@ final class ControllerDecisions {
             if (!others.isEmpty()) {
                 return new Answer(new ControllerReply.BrokerIdTaken(broker.brokerId(), others.first()));
             }
-            if (request.clusterId().isPresent()) {
+            if (request.registeredBefore()) {
                 // It has been here, and another has taken its place since: what it remembers is not all that was
                 // promised in its name. A new one has no such memories, and its replicas begin without a vote.
                 return new Answer(new ControllerReply.InvalidRequest("broker " + broker.brokerId()

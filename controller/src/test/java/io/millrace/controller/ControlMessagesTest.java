@@ -71,8 +71,10 @@ class ControlMessagesTest {
                         30_000,
                         ASKER),
                 new ControllerCommand.DeleteTopic("orders", 7, 30_000, ASKER),
-                new ControllerCommand.RegisterBroker(Optional.empty(), "akka://m@h:1#2", Samples.broker(1), 1, ASKER),
-                new ControllerCommand.RegisterBroker(Optional.of("c"), "akka://m@h:1#2", Samples.broker(2), 1, ASKER),
+                new ControllerCommand.RegisterBroker(
+                        Optional.empty(), false, "akka://m@h:1#2", Samples.broker(1), 1, ASKER),
+                new ControllerCommand.RegisterBroker(
+                        Optional.of("c"), true, "akka://m@h:1#2", Samples.broker(2), 1, ASKER),
                 new ControllerCommand.AllocateProducerIds(1, 5_000, ASKER),
                 new ControllerCommand.ReportLoad(new BrokerLoad(
                         1,

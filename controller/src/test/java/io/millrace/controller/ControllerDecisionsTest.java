@@ -440,10 +440,19 @@ class ControllerDecisionsTest {
                 () -> ReplicaWeights.ALIKE);
     }
 
+    @Test
+    void aNewDirectoryThatHasAdoptedTheClusterIdReplacesTheLostOne() {
+        var request = new ControllerCommand.RegisterBroker(
+                Optional.of("c"), false, "member-1", broker(1, "second"), 1, ANYONE);
+
+        assertThat(decisions.decide(request, withOrders(), live(1), () -> ReplicaWeights.ALIKE))
+                .isInstanceOf(ControllerDecisions.Submit.class);
+    }
+
     private ControllerDecisions.Decision register(
             ClusterMetadata metadata, LiveBrokers live, Optional<String> clusterId, BrokerRegistration broker) {
         return decisions.decide(
-                new ControllerCommand.RegisterBroker(clusterId, "member-1", broker, 1, ANYONE),
+                new ControllerCommand.RegisterBroker(clusterId, clusterId.isPresent(), "member-1", broker, 1, ANYONE),
                 metadata,
                 live,
                 () -> ReplicaWeights.ALIKE);

@@ -77,6 +77,7 @@ class ControllerSingletonTest {
 
         controller.tell(new ControllerCommand.RegisterBroker(
                 Optional.empty(),
+                false,
                 BrokerLiveness.addressOf(KIT.system()),
                 Samples.broker(1),
                 PATIENCE.toMillis(),

@@ -754,7 +754,7 @@ class ControllerTest {
 
     private void register(int broker) {
         controller.tell(new ControllerCommand.RegisterBroker(
-                Optional.empty(), "member-" + broker, broker(broker), 10_000, asker.getRef()));
+                Optional.empty(), false, "member-" + broker, broker(broker), 10_000, asker.getRef()));
     }
 
     /** Claimed, and these brokers are registered and alive. */

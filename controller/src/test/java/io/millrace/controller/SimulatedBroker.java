@@ -249,7 +249,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
     private void register() {
         if (!isRegistered()) {
             askController(new ControllerCommand.RegisterBroker(
-                    Optional.empty(), "member-" + id, registration(), 1_000, NoReplies.REF));
+                    Optional.empty(), false, "member-" + id, registration(), 1_000, NoReplies.REF));
         }
     }
 

@@ -64,9 +64,7 @@ class AddressSettingsTest {
         Config akka = settings.akka().getConfig("akka");
         assertThat(akka.getString("remote.artery.canonical.hostname")).isEqualTo("[::1]");
         assertThat(akka.getString("management.http.hostname")).isEqualTo("[::1]");
-        assertThat(akka.getConfigList("discovery.config.services.millrace-seeds.endpoints"))
-                .extracting(seed -> seed.getString("host"))
-                .containsExactly("[::1]");
+        assertThat(settings.cluster().seeds()).containsExactly(new HostPort("::1", 9192));
     }
 
     @Test

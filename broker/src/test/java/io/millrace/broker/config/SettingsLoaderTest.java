@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Properties;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,8 +29,8 @@ class SettingsLoaderTest {
         assertThat(settings.brokerId()).isEqualTo(1);
         assertThat(settings.frontDoor().address()).isEqualTo(new HostPort("127.0.0.1", 9092));
         assertThat(settings.messageBytesMax()).isEqualTo(1 << 20);
-        assertThat(seeds(settings)).containsExactly(new HostPort("127.0.0.1", 9192));
-        assertThat(settings.akka().getStringList("akka.cluster.roles")).containsExactly("broker-1", "metadata-voter");
+        assertThat(settings.cluster().seeds()).isEmpty();
+        assertThat(settings.akka().getStringList("akka.cluster.roles")).containsExactly("broker-1");
     }
 
     @Test
@@ -39,36 +40,16 @@ class SettingsLoaderTest {
         assertThat(settings.retention()).isEqualTo(load(Map.of()).retention());
     }
 
-    private static List<HostPort> seeds(BrokerSettings settings) {
-        return settings.akka().getConfigList("akka.discovery.config.services.millrace-seeds.endpoints").stream()
-                .map(seed -> new HostPort(seed.getString("host"), seed.getInt("port")))
-                .toList();
-    }
-
-    @Test
-    void aFoundingTakesAMajorityOfTheSeeds() {
-        BrokerSettings settings = load(Map.of("millrace.cluster.seeds", "a:1,b:1,c:1,d:1,e:1"));
-
-        assertThat(settings.akka()
-                        .getInt("akka.management.cluster.bootstrap.contact-point-discovery.required-contact-point-nr"))
-                .isEqualTo(3);
-    }
-
     @Test
     void brokersAreFoundByANameInDnsInsteadOfAList() {
-        String bootstrap = "akka.management.cluster.bootstrap.";
-        Config byAddress = load(Map.of("millrace.cluster.seeds-dns", "millrace.test:9192", "millrace.broker-id", "4"))
-                .akka();
-        assertThat(byAddress.getString(bootstrap + "contact-point-discovery.effective-name"))
-                .isEqualTo("millrace.test");
-        assertThat(byAddress.getString(bootstrap + "contact-point-discovery.port-name"))
-                .isEmpty();
-        assertThat(byAddress.getInt(bootstrap + "contact-point.fallback-port")).isEqualTo(9192);
-
-        Config byService =
-                load(Map.of("millrace.cluster.seeds-dns", "millrace.test")).akka();
-        assertThat(byService.getString(bootstrap + "contact-point-discovery.port-name"))
-                .isEqualTo("http");
+        assertThat(load(Map.of("millrace.cluster.seeds-dns", "millrace.test:9192", "millrace.broker-id", "4"))
+                        .cluster()
+                        .seedsDns())
+                .contains(new BrokerSettings.SeedsDns("millrace.test", OptionalInt.of(9192)));
+        assertThat(load(Map.of("millrace.cluster.seeds-dns", "millrace.test"))
+                        .cluster()
+                        .seedsDns())
+                .contains(new BrokerSettings.SeedsDns("millrace.test", OptionalInt.empty()));
 
         assertThat(problems(
                         Optional.empty(),
@@ -185,7 +166,6 @@ class SettingsLoaderTest {
 
         assertThat(settings.cluster().seeds()).containsExactly(new HostPort("a", 1), new HostPort("::1", 2));
         assertThat(settings.cluster().metadataVoters()).containsExactlyInAnyOrder(1, 2, 3);
-        assertThat(seeds(settings)).extracting(HostPort::host).containsExactly("a", "[::1]");
     }
 
     @Test

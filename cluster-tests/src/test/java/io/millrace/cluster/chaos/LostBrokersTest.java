@@ -41,7 +41,9 @@ class LostBrokersTest {
     @Test
     void plansAreFinishedReplicasReplacedAndNothingAcknowledgedIsLost(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 4, LostBrokersTest::configuration)) {
-            cluster.startAll();
+            // The controller runs on the oldest member, and this test needs it on one of the first three.
+            cluster.startAll(List.of(1, 2, 3));
+            cluster.startAll(List.of(DRAINED));
             told("start");
             try (Load load = new Load(cluster.addresses(), PARTITIONS, 3);
                     MillraceClient client = connect(cluster.addresses())) {
@@ -162,12 +164,18 @@ class LostBrokersTest {
                 () -> listed(admin, lost).replicas() == 0
                         && admin.listReassignments().isEmpty());
         assertThat(listed(admin, DRAINED).replicas()).isEqualTo(replicas);
+        ProcessCluster.await(
+                "the lost voter is replaced",
+                () -> listed(admin, DRAINED).votesOnMetadata()
+                        && !listed(admin, lost).votesOnMetadata());
         admin.alterBrokerConfig(OptionalInt.empty(), Map.of(), List.of("replica-replacement-delay"));
     }
 
-    /** Every partition has two of three replicas left; of the metadata's voters, one is. */
+    /** Every partition has two of three replicas left; of two metadata voters, one is. */
     private static void withoutMetadataQuorumAllGoesOnButChanges(
             ProcessCluster cluster, Load load, int ruling, int second) throws Exception {
+        ProcessCluster.Result removed = cluster.administer("cluster", "voters", "remove", "" + DRAINED);
+        assertThat(removed.exitCode()).as(removed.err()).isZero();
         cluster.kill(second);
         load.awaitAcknowledged(20);
 
@@ -228,7 +236,7 @@ class LostBrokersTest {
     private static void aLeaderAloneAcknowledgesNothing(ProcessCluster cluster) throws Exception {
         ProcessCluster.Result refused = produceAlone(cluster, "not acknowledged\n");
         assertThat(refused.exitCode()).isEqualTo(1);
-        // Why, depends on the moment: no leader, an unknown outcome, or the last broker has already ended itself.
+        // Why, depends on the moment: no leader, or an unknown outcome.
         assertThat(refused.err())
                 .contains("0 records acknowledged", "1 record not acknowledged", "line 1 was not acknowledged: ");
     }
