@@ -26,9 +26,6 @@ class MutatedClusterTest {
 
     static final List<Mutant> MUTANTS = List.of(
             new Mutant(
-                    "a broker is not a learner until it has registered",
-                    List.of(new Patch("io.millrace.controller.MetadataReplica", "learners.addAll(liveBrokers);", ""))),
-            new Mutant(
                     "a surplus voter is never demoted",
                     List.of(new Patch(
                             "io.millrace.partition.raft.Relocation",

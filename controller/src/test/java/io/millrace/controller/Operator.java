@@ -52,12 +52,16 @@ final class Operator {
         };
     }
 
-    /** A request to add or remove a metadata voter. It leaves at least {@code replicasMin} voters. */
+    /** A request to add or remove a metadata voter. With a minimum above 1, no removal lowers the number of disks that
+     * the quorum may lose. */
     Optional<ControllerCommand.Request> changeVoter(ClusterMetadata metadata) {
         int broker = 1 + random.nextInt(Math.max(1, metadata.brokers().size()));
         boolean isVoter = metadata.quorum().target().contains(broker);
-        // Requests can queue up, so with a minimum, only two fixed brokers are ever removed.
-        return isVoter && replicasMin > 1 && broker > 2
+        // Requests can queue up, so with a minimum, only one fixed broker is ever removed.
+        boolean isSpare = broker == 1
+                && metadata.quorum().voters().size() == replicasMin + 1
+                && metadata.quorum().voters().equals(metadata.quorum().target());
+        return isVoter && replicasMin > 1 && !isSpare
                 ? Optional.empty()
                 : Optional.of(new ControllerCommand.SetVoter(broker, !isVoter, TIMEOUT_MILLIS, NoReplies.REF));
     }

@@ -360,6 +360,9 @@ final class Partition {
 
     /** Reads, piece by piece, all records that there are; whether that has come to the end. */
     boolean readThrough() {
+        if (serving) {
+            readTo = Math.max(readTo, log.startOffset()); // every record may have been trimmed
+        }
         if (!readsThrough && readTo < offsets.highWatermark()) {
             readsThrough = true;
             tell(() -> {
