@@ -39,15 +39,17 @@ console_file() { echo "$(broker_dir "$1")/console.log"; }
 
 # The number of brokers that the data directory was last started with; 0 if it is new.
 existing_brokers() {
-  local count=0
-  while [ -f "$(config_file $((count + 1)))" ]; do count=$((count + 1)); done
+  local id count=0
+  for id in $(seq 1 "$BROKERS_MAX"); do
+    [ ! -f "$(config_file "$id")" ] || count="$id" # a lower one may have been deleted
+  done
   echo "$count"
 }
 
 # The voters that the cluster was bootstrapped with. That setting must not change; the controller promotes new brokers.
 initial_voters() {
   if [ "$existing" -gt 0 ]; then
-    sed -n 's/^ *metadata-voters = //p' "$(config_file 1)"
+    sed -n 's/^ *metadata-voters = //p' "$(config_file "$existing")"
   elif [ "$brokers" -ge 3 ]; then
     echo "[1, 2, 3]"
   else

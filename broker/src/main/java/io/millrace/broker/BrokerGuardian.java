@@ -503,7 +503,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         if (sameRole
                 && !other.address().equals(cluster.selfMember().address())
                 && !cluster.selfMember().isOlderThan(other)) {
-            return refuseConfiguration("broker id " + settings.brokerId() + " is used by another broker, at "
+            return refuse("broker id " + settings.brokerId() + " is used by another broker, at "
                     + other.address().hostPort()
                     + ": set millrace.broker-id to a number of its own. If that was this one, before it moved, start it"
                     + " again: the others will have noticed its end");
@@ -545,7 +545,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onRegistrationEnded(RegistrationEnded message) {
         if (message.outcome() instanceof Registrar.Refused refused) {
-            return refuseConfiguration(refused.why());
+            return refused.permanent() ? refuseConfiguration(refused.why()) : refuse(refused.why());
         }
         if (message.outcome() instanceof Registrar.Registered registered) {
             try {

@@ -44,8 +44,12 @@ final class Registrar extends AbstractBehavior<Registrar.Command> {
     /** @param index of the metadata by which it is */
     record Registered(long index) implements Outcome {}
 
-    /** It will not be registered, and must not run. */
-    record Refused(String why) implements Outcome {}
+    /**
+     * The broker will not be registered, and must not run.
+     *
+     * @param permanent whether a restart with the same configuration is certain to be refused too
+     */
+    record Refused(String why, boolean permanent) implements Outcome {}
 
     /** Makes a request that is to be answered there. */
     interface Introduction {
@@ -120,14 +124,15 @@ final class Registrar extends AbstractBehavior<Registrar.Command> {
     private Behavior<Command> onIdTaken(ControllerReply.BrokerIdTaken taken) {
         String problem = "broker id " + taken.brokerId() + " is used by another broker, at " + taken.by();
         if (waitedForId.compareTo(TAKEN_FOR_GOOD_AFTER) >= 0) {
-            return refuse(problem + ": set millrace.broker-id to a number of its own");
+            listener.tell(new Refused(problem + ": set millrace.broker-id to a number of its own", false));
+            return Behaviors.stopped();
         }
         waitedForId = waitedForId.plus(retryDelay);
         return tryAgain(problem);
     }
 
     private Behavior<Command> refuse(String why) {
-        listener.tell(new Refused(why));
+        listener.tell(new Refused(why, true));
         return Behaviors.stopped();
     }
 

@@ -10,6 +10,11 @@ import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.data.ClusterIdentity;
+import io.millrace.broker.data.ClusterRecord;
+import io.millrace.broker.data.DataDirectory;
+import io.millrace.broker.data.KnownMembers;
+import io.millrace.controller.metadata.Endpoint;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
@@ -27,6 +32,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -167,6 +173,29 @@ class BrokerLifeTest {
             }
         } finally {
             first.close();
+        }
+    }
+
+    /** Broker 1 was down when broker 3 registered, so its data directory does not list it. */
+    @Test
+    void aBrokerWithAnOldCopyOfTheMembershipIsFoundByANewerPeer(@TempDir Path other) throws Exception {
+        BrokerSettings first = TestBroker.settings(directory, Map.of("millrace.cluster.metadata-voters", "1,2,3"));
+        BrokerSettings third = TestBroker.settings(
+                other, Map.of("millrace.broker-id", "3", "millrace.cluster.metadata-voters", "1,2,3"));
+        Endpoint firstHttp = new Endpoint(
+                first.http().address().host(), first.http().address().port());
+        try (DataDirectory old = DataDirectory.open(first);
+                DataDirectory newer = DataDirectory.open(third)) {
+            Set<Integer> voters = Set.of(1, 2, 3);
+            ClusterIdentity identity = new ClusterIdentity("c", voters, Set.of(old.directoryId(), newer.directoryId()));
+            old.bind(new ClusterRecord(identity, new KnownMembers(0, voters, voters, Map.of())));
+            newer.bind(new ClusterRecord(identity, new KnownMembers(1, voters, voters, Map.of(1, firstHttp))));
+        }
+
+        try (TestBroker one = TestBroker.startUnready(first);
+                TestBroker three = TestBroker.startUnready(third)) {
+            one.broker().whenReady().toCompletableFuture().get(120, TimeUnit.SECONDS);
+            three.broker().whenReady().toCompletableFuture().get(120, TimeUnit.SECONDS);
         }
     }
 

@@ -45,9 +45,12 @@ class ClusterGrowthTest {
             assertThat(consume("--group", "readers")).isEqualTo(lines(400, 1_100));
             administer("topic create without-one --replication-factor 1");
 
-            // Without seeds, broker 1 waits until the others invite it. The delay only keeps a slow machine from
-            // racing.
+            // The others reach the empty broker before it bootstraps. The delay only keeps a slow machine from racing.
             cluster.start(1, noSeeds + " -Dmillrace.cluster.bootstrap-delay=3m");
+            assertThat(ProcessCluster.awaitExit(cluster.process(1).orElseThrow()))
+                    .isEqualTo(2);
+            assertThat(cluster.log(1)).contains("If the data is lost, set millrace.cluster.seeds");
+            cluster.start(1);
             cluster.awaitReady(1);
             assertThat(clusterId(1)).isEqualTo(clusterId);
             awaitVoters("1 VOTER", "2 VOTER", "3 VOTER");

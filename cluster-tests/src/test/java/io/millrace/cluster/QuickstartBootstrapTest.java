@@ -76,6 +76,16 @@ class QuickstartBootstrapTest {
     }
 
     @Test
+    void stopFindsEveryBrokerAfterTheDirectoryOfOneWasDeleted() throws Exception {
+        shell(
+                "bin/millrace quickstart --data-dir data --brokers 5 --base-port 701 --http-base-port 711 --cluster-base-port 721");
+        shell("kill -9 $(cat data/broker-1/broker.pid); rm -r data/broker-1");
+
+        assertThat(shell("bin/millrace quickstart stop --data-dir data"))
+                .contains("broker 2 stopped", "broker 5 stopped");
+    }
+
+    @Test
     void aSecondQuickstartDoesNotRedirectTheCli() throws Exception {
         quickstart("data", 701);
         List<String> printed = quickstart("second-data", 801);

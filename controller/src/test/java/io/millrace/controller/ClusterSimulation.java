@@ -61,7 +61,8 @@ public final class ClusterSimulation {
         this.brokers = new SimulatedBrokers<>(seed, BROKERS, id -> new SimulatedBroker(id, this));
         // A cluster that may lose a disk needs three voters at all times. Half of the others grow from one voter.
         Set<Integer> initialVoters = brokers.losesDisks() || random.nextBoolean() ? Set.of(1, 2, 3) : Set.of(1);
-        this.quorumSize = random.nextInt(4) == 0 ? 5 : 3;
+        // Five voters may lose two disks, but not just before a cancelled promotion leaves four.
+        this.quorumSize = !brokers.losesDisks() && random.nextInt(3) == 0 ? 5 : 3;
         this.commands = new CommandHistory(brokers, initialVoters, this::follow);
         this.metadataGroup = brokers.found("metadata", initialVoters, () -> commands.new Machine());
         this.operator = new Operator(random, brokers.losesDisks() ? 3 : 1, 3);

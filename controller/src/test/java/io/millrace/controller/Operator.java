@@ -2,6 +2,7 @@ package io.millrace.controller;
 
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -57,11 +58,13 @@ final class Operator {
     Optional<ControllerCommand.Request> changeVoter(ClusterMetadata metadata) {
         int broker = 1 + random.nextInt(Math.max(1, metadata.brokers().size()));
         boolean isVoter = metadata.quorum().target().contains(broker);
+        MetadataQuorum quorum = metadata.quorum();
         // Requests can queue up, so with a minimum, only one fixed broker is ever removed.
-        boolean isSpare = broker == 1
-                && metadata.quorum().voters().size() == replicasMin + 1
-                && metadata.quorum().voters().equals(metadata.quorum().target());
-        return isVoter && replicasMin > 1 && !isSpare
+        boolean keepsTolerance = quorum.voters().equals(quorum.target())
+                && (isVoter
+                        ? broker == 1 && quorum.voters().size() == replicasMin + 1
+                        : quorum.voters().size() == replicasMin);
+        return replicasMin > 1 && !keepsTolerance
                 ? Optional.empty()
                 : Optional.of(new ControllerCommand.SetVoter(broker, !isVoter, TIMEOUT_MILLIS, NoReplies.REF));
     }

@@ -38,7 +38,7 @@ public final class BootstrapService extends Setup {
             .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
             .build();
 
-    private static final int INVITERS_MAX = 16;
+    private static final int CALLERS_MAX = 16;
 
     /**
      * The request of {@code POST /bootstrap/status}; the response is a {@link BrokerStatus}.
@@ -59,7 +59,7 @@ public final class BootstrapService extends Setup {
     private final String nodeId = UUID.randomUUID().toString();
     private final BrokerSettings settings;
     private final DataDirectory directory;
-    private final Set<Endpoint> inviters = new HashSet<>();
+    private final Set<Endpoint> callers = new HashSet<>();
     private String supported = "";
     private long supportedAtNanos;
 
@@ -102,20 +102,19 @@ public final class BootstrapService extends Setup {
     }
 
     /**
-     * Treats a request from a cluster that is looking for this broker as an invitation. That is how a broker without
-     * seeds finds its cluster after it has lost its data directory.
+     * Remembers a peer that is looking for this broker. That keeps a broker that has lost its data directory from
+     * bootstrapping a second cluster, and lets a broker with an old copy of the membership find newer peers.
      */
     synchronized void noteRequest(StatusRequest request) {
-        if (directory.cluster().isEmpty()
-                && request.clusterName().equals(settings.cluster().name())
+        if (request.clusterName().equals(settings.cluster().name())
                 && request.expectedBrokerId().equals(OptionalInt.of(settings.brokerId()))
-                && inviters.size() < INVITERS_MAX) {
-            inviters.add(request.from());
+                && callers.size() < CALLERS_MAX) {
+            callers.add(request.from());
         }
     }
 
-    synchronized Set<Endpoint> inviters() {
-        return Set.copyOf(inviters);
+    synchronized Set<Endpoint> callers() {
+        return Set.copyOf(callers);
     }
 
     /**

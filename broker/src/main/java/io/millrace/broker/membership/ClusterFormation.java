@@ -31,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The actor that gets a starting broker into its cluster. It probes the seeds and the peers in the data directory,
@@ -119,7 +120,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     // Finding peers.
 
     private Set<Endpoint> seeds() {
-        Set<Endpoint> seeds = new HashSet<>(service.inviters());
+        Set<Endpoint> seeds = new HashSet<>(service.callers());
         settings.seeds().forEach(seed -> seeds.add(BootstrapService.endpoint(seed)));
         return seeds;
     }
@@ -129,9 +130,12 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         Map<Endpoint, OptionalInt> contacts = new HashMap<>();
         seeds().forEach(seed -> contacts.put(seed, OptionalInt.empty()));
         resolved.forEach(address -> contacts.put(address, OptionalInt.empty()));
-        service.directory()
-                .cluster()
-                .ifPresent(known -> known.members().httpEndpoints().forEach((id, address) -> {
+        Optional<String> clusterId = service.directory().clusterId();
+        Stream<ClusterRecord> ofPeers = responses.values().stream()
+                .filter(peer -> peer.clusterId().equals(clusterId))
+                .flatMap(peer -> peer.cluster().stream());
+        Stream.concat(service.directory().cluster().stream(), ofPeers)
+                .forEach(known -> known.members().httpEndpoints().forEach((id, address) -> {
                     if (id != service.settings().brokerId()) {
                         contacts.put(address, OptionalInt.of(id));
                     }
@@ -202,7 +206,8 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         }
         Set<Endpoint> contacts = contacts().keySet();
         responses.keySet().retainAll(contacts);
-        FormationRules rules = new FormationRules(self, seeds(), contacts, Map.copyOf(responses));
+        boolean hasSeeds = !settings.seeds().isEmpty() || settings.seedsDns().isPresent();
+        FormationRules rules = new FormationRules(self, hasSeeds, seeds(), contacts, Map.copyOf(responses));
         FormationRules.Step step = rules.next(searched(), settings.bootstrapDelay());
         if (step instanceof FormationRules.Wait wait) {
             return waitBecause(wait.reason());

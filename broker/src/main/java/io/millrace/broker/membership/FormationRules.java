@@ -6,7 +6,6 @@ import io.millrace.broker.data.KnownMembers;
 import io.millrace.controller.metadata.Endpoint;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -51,19 +50,26 @@ final class FormationRules {
     record Form() implements Step {}
 
     private final BrokerStatus self;
+    private final boolean hasSeeds;
     private final Set<Endpoint> seeds;
     private final Set<Endpoint> contacts;
     private final Map<Endpoint, BrokerStatus> responses;
     private final List<BrokerStatus> peers;
 
     /**
-     * @param seeds the contacts that certainly belong to this broker's cluster: the configured seeds and inviting peers
+     * @param hasSeeds whether the configuration names seeds, by a list or by a DNS name
+     * @param seeds the contacts of which a bootstrap needs a majority: the listed seeds and the peers looking for this broker
      * @param contacts all addresses that are probed, including the seeds
      * @param responses the latest status from each contact that responds
      */
     FormationRules(
-            BrokerStatus self, Set<Endpoint> seeds, Set<Endpoint> contacts, Map<Endpoint, BrokerStatus> responses) {
+            BrokerStatus self,
+            boolean hasSeeds,
+            Set<Endpoint> seeds,
+            Set<Endpoint> contacts,
+            Map<Endpoint, BrokerStatus> responses) {
         this.self = self;
+        this.hasSeeds = hasSeeds;
         this.seeds = seeds;
         this.contacts = contacts;
         this.responses = responses;
@@ -89,11 +95,19 @@ final class FormationRules {
         boolean allRespond = responses.keySet().containsAll(contacts);
         boolean waited = (allRespond || searched.compareTo(WAIT_FOR_ALL) >= 0)
                 && (self.cluster().isPresent() || searched.compareTo(bootstrapDelay) >= 0);
-        boolean isLowest = present.stream()
+        int lowest = present.stream()
                 .filter(status -> status.cluster().isPresent()
                         || status.configuredVoters().contains(status.brokerId()))
-                .allMatch(status -> status.brokerId() >= self.brokerId());
-        return waited && isLowest ? new Form() : new Wait("");
+                .mapToInt(BrokerStatus::brokerId)
+                .min()
+                .orElseThrow();
+        if (lowest < self.brokerId()) {
+            return new Wait(
+                    searched.compareTo(WAIT_FOR_ALL.multipliedBy(2)) < 0
+                            ? ""
+                            : "broker " + lowest + " has the lowest id and should form the cluster; see its log");
+        }
+        return waited ? new Form() : new Wait("");
     }
 
     private Optional<Step> adopt() {
@@ -123,6 +137,13 @@ final class FormationRules {
                             describeWithCluster(first) + ". This broker is the only metadata voter of that"
                                     + " cluster, but its data directory is empty. Restore the directory, or correct millrace.data-dir"));
         }
+        if (!hasSeeds) {
+            // Joining would replace the registered directory for good, although only the configuration file may be
+            // missing.
+            return refuse("cluster " + cluster.identity().clusterId() + " has broker " + self.brokerId()
+                    + " registered at this address, but millrace.data-dir is empty and millrace.cluster.seeds is not set. If the configuration file is missing, start the broker with it. If the data is lost, set millrace.cluster.seeds to "
+                    + first.http() + " to rebuild this broker");
+        }
         return Optional.of(new Adopt(cluster));
     }
 
@@ -134,18 +155,17 @@ final class FormationRules {
     }
 
     /**
-     * A seed in another cluster is a configuration error, with two exceptions. A peer of this cluster responds as well,
-     * or the seed is a former peer that lost its data. Neither may stop a healthy broker.
+     * A seed in another cluster is refused only by a broker that knows no peers. Any other broker finds its cluster
+     * through them, and must not stop because a seed's address was reused.
      */
     private Optional<Step> refuseForeignSeed() {
-        Collection<Endpoint> known =
-                self.cluster().orElseThrow().members().httpEndpoints().values();
-        if (peers.stream().anyMatch(this::isCompatible)) {
+        if (!Set.of(self.brokerId())
+                .containsAll(self.cluster().orElseThrow().members().brokerIds())) {
             return Optional.empty();
         }
         return seeds.stream()
                 .flatMap(seed -> Stream.ofNullable(responses.get(seed)))
-                .filter(seed -> seed.cluster().isPresent() && !isCompatible(seed) && !known.contains(seed.http()))
+                .filter(seed -> seed.cluster().isPresent() && !isCompatible(seed))
                 .findFirst()
                 .flatMap(seed -> refuse("this broker's data directory belongs to cluster "
                         + self.clusterId().orElseThrow()

@@ -29,8 +29,8 @@ import java.util.function.Supplier;
  * The actor that probes the registered brokers to which this broker has no connection (decision 036).
  *
  * <p>Brokers of one cluster can end up in two Akka clusters, for example when one was paused while the others restarted.
- * Akka never merges them, so the brokers of the smaller one restart and join the larger one. The probe also invites a
- * broker that has lost its data directory; see {@link BootstrapService#noteRequest}.
+ * Akka never merges them, so the brokers of the smaller one restart and join the larger one. The probe also keeps a
+ * broker with an empty data directory from bootstrapping; see {@link BootstrapService#noteRequest}.
  */
 public final class SplitWatch extends AbstractBehavior<SplitWatch.Command> {
     static final Duration PROBE_INTERVAL = Duration.ofMillis(500);

@@ -47,7 +47,7 @@ class BootstrapServiceTest {
     }
 
     @Test
-    void onlyARequestForThisBrokerIdAndClusterNameIsAnInvitation() {
+    void onlyARequestForThisBrokerIdAndClusterNameIsRemembered() {
         try (DataDirectory directory = DataDirectory.open(settings)) {
             BootstrapService service = new BootstrapService(settings, directory);
 
@@ -56,7 +56,7 @@ class BootstrapServiceTest {
             service.noteRequest(new StatusRequest("blue", http(4), OptionalInt.of(1)));
             service.noteRequest(new StatusRequest("millrace", http(5), OptionalInt.of(1)));
 
-            assertThat(service.inviters()).containsExactly(http(5));
+            assertThat(service.callers()).containsExactly(http(5));
         }
     }
 }

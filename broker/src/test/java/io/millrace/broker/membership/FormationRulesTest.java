@@ -41,7 +41,7 @@ class FormationRulesTest {
         Map<Endpoint, BrokerStatus> responses =
                 Arrays.stream(peers).collect(Collectors.toMap(BrokerStatus::http, peer -> peer));
         responses.putIfAbsent(self.http(), self);
-        return new FormationRules(self, seedAddresses, contacts, responses);
+        return new FormationRules(self, !seeds.isEmpty(), seedAddresses, contacts, responses);
     }
 
     private Step next(BrokerStatus self, BrokerStatus... peers) {
@@ -113,11 +113,18 @@ class FormationRulesTest {
     }
 
     @Test
-    void aSeedOfAnotherClusterIsRefusedUnlessItIsAFormerPeer() {
+    void aSeedOfAnotherClusterStopsOnlyABrokerThatKnowsNoPeers() {
         seeds = Set.of(7);
-        assertThat(refusal(next(bound(2, OURS), bound(7, OTHER, 7)))).contains("cluster ours", "cluster other");
-        seeds = Set.of(1);
-        assertThat(waitReason(next(bound(2, OURS), bound(1, OTHER, 1)))).contains("belongs to cluster other");
+        assertThat(refusal(next(bound(2, cluster("ours", 10, Set.of(2), 2)), bound(7, OTHER, 7))))
+                .contains("cluster ours", "cluster other");
+        assertThat(waitReason(next(bound(2, OURS), bound(7, OTHER, 7)))).contains("belongs to cluster other");
+    }
+
+    @Test
+    void anEmptyBrokerWithoutSeedsNeitherBootstrapsNorReplacesItsRegisteredDirectory() {
+        seeds = Set.of();
+        assertThat(refusal(next(empty(1, 1), bound(2, OURS, 2, 3))))
+                .contains("If the configuration file is missing", "set millrace.cluster.seeds to host-2:9192");
     }
 
     @Test
