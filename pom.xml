@@ -24,6 +24,7 @@
     <module>controller</module>
     <module>broker</module>
     <module>client</module>
+    <module>cli</module>
     <module>testkit</module>
     <module>samples</module>
     <module>cluster-tests</module>
@@ -147,6 +148,11 @@
       <dependency>
         <groupId>io.millrace</groupId>
         <artifactId>millrace-client</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.millrace</groupId>
+        <artifactId>millrace-cli</artifactId>
         <version>${project.version}</version>
       </dependency>
 

@@ -18,6 +18,11 @@
       <groupId>io.millrace</groupId>
       <artifactId>millrace-client</artifactId>
     </dependency>
+    <!-- The load generator. -->
+    <dependency>
+      <groupId>io.millrace</groupId>
+      <artifactId>millrace-cli</artifactId>
+    </dependency>
     <dependency>
       <groupId>io.millrace</groupId>
       <artifactId>millrace-partition</artifactId>

@@ -11,7 +11,7 @@
   </parent>
   <artifactId>millrace-client</artifactId>
   <name>Millrace client</name>
-  <description>Java client (producer, consumer, admin) and its command line. No Akka.</description>
+  <description>Java client: producer, consumer and admin. No Akka.</description>
 
   <dependencies>
     <dependency>
@@ -38,35 +38,27 @@
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>
     </dependency>
-    <!-- Optional: the command line alone needs these, and an application must not inherit them. -->
-    <dependency>
-      <groupId>info.picocli</groupId>
-      <artifactId>picocli</artifactId>
-      <optional>true</optional>
-    </dependency>
+    <!-- Only JsonSerde needs it. An application that uses that class adds the dependency itself. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <optional>true</optional>
-    </dependency>
-    <dependency>
-      <groupId>org.hdrhistogram</groupId>
-      <artifactId>HdrHistogram</artifactId>
-      <optional>true</optional>
-    </dependency>
-    <dependency>
-      <groupId>org.slf4j</groupId>
-      <artifactId>slf4j-nop</artifactId>
-      <scope>runtime</scope>
       <optional>true</optional>
     </dependency>
   </dependencies>
 
   <build>
     <plugins>
+      <!-- The tests of the command line use the fake cluster. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
+        <artifactId>maven-jar-plugin</artifactId>
+        <executions>
+          <execution>
+            <goals>
+              <goal>test-jar</goal>
+            </goals>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

@@ -18,6 +18,11 @@
       <groupId>io.millrace</groupId>
       <artifactId>millrace-client</artifactId>
     </dependency>
+    <!-- For JsonSerde. The client does not bring it along. -->
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+    </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-nop</artifactId>

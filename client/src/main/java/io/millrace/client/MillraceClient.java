@@ -3,6 +3,33 @@ package io.millrace.client;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.RetryPolicy;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.consumer.TypedConsumer;
+import io.millrace.client.internal.admin.DefaultAdmin;
+import io.millrace.client.internal.consumer.DefaultConsumer;
+import io.millrace.client.internal.consumer.DefaultPartitionReader;
+import io.millrace.client.internal.network.Calls;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.ClusterIdPin;
+import io.millrace.client.internal.network.Connections;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.Wires;
+import io.millrace.client.internal.producer.DefaultProducer;
+import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.client.internal.util.SystemTimers;
+import io.millrace.client.internal.util.Timers;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.TypedProducer;
+import io.millrace.client.serialization.Deserializer;
+import io.millrace.client.serialization.Serializer;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -18,53 +45,59 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way into a cluster: connections, knowledge of who leads what, and from it producers, readers and the admin. One for an
- * application is enough; thread-safe.
+ * The entry point to a Millrace cluster. A client owns the connections and the metadata cache, and creates the
+ * producers, consumers and admin clients that share them. It is thread-safe, and one per application is enough.
  *
  * <pre>{@code
  * try (MillraceClient client = MillraceClient.builder().bootstrap("localhost:9092").build();
- *         Producer producer = client.newProducer()) {
- *     producer.send(ProducerRecord.of("orders", Bytes.utf8("o-17"), Bytes.utf8("{…}")))
- *             .thenAccept(position -> log.info("written at {}", position.offset()));
+ *         TypedProducer<String, String> producer = client.newProducer(Serdes.string(), Serdes.string())) {
+ *     producer.send("orders", "o-17", "two apples")
+ *             .thenAccept(position -> log.info("Written at offset {}", position.offset()));
  * }
  * }</pre>
  */
 public final class MillraceClient implements AutoCloseable {
-    /** Of one answer of a broker. */
-    static final int ANSWER_BYTES_MAX = 64 * 1024 * 1024;
-
     private final ClientSettings settings;
     private final Connections connections;
     private final Timers timers;
     private final RandomGenerator random;
     private final Calls calls;
-    private final Runnable whenClosed;
-    /** Those that are not closed. */
-    private final Set<Producer> producers = ConcurrentHashMap.newKeySet();
+    private final Runnable onClose;
+    /** The open producers and consumers, which {@link #close} closes. */
+    private final Set<DefaultProducer> producers = ConcurrentHashMap.newKeySet();
 
-    private final Set<Consumer> consumers = ConcurrentHashMap.newKeySet();
+    private final Set<DefaultConsumer> consumers = ConcurrentHashMap.newKeySet();
 
-    /** For tests, which bring their own time, channels and chance. */
+    /** Tests call this directly to supply their own channels, clock and random numbers. */
     MillraceClient(
             ClientSettings settings,
             Function<HostPort, ManagedChannel> channels,
             Executor executor,
             Timers timers,
             RandomGenerator random,
-            Runnable whenClosed) {
+            Runnable onClose) {
         this.settings = settings;
         this.timers = timers;
         this.random = random;
         this.connections = new Connections(channels, executor, timers, random.nextInt());
         this.calls = new Calls(settings, connections, timers, random);
-        this.whenClosed = whenClosed;
+        this.onClose = onClose;
     }
 
+    /**
+     * Starts building a client.
+     *
+     * @return a builder with the default settings
+     */
     public static Builder builder() {
         return new Builder();
     }
 
-    /** Creates a producer with {@link ProducerSettings#DEFAULT}; see {@link #newProducer(ProducerSettings)}. */
+    /**
+     * Creates a producer with {@link ProducerSettings#DEFAULT}; see {@link #newProducer(ProducerSettings)}.
+     *
+     * @return a producer of raw bytes
+     */
     public Producer newProducer() {
         return newProducer(ProducerSettings.DEFAULT);
     }
@@ -72,14 +105,49 @@ public final class MillraceClient implements AutoCloseable {
     /**
      * Creates a producer with its own buffer, producer id and counters. Create one and share it between threads: record
      * order is guaranteed only within one producer. The client holds the producer until one of the two is closed.
+     *
+     * @param producerSettings the producer's settings
+     * @return a producer of raw bytes
      */
     public Producer newProducer(ProducerSettings producerSettings) {
-        Producer producer = new Producer(producerSettings, settings, calls, timers, random, producers::remove);
+        DefaultProducer producer = new DefaultProducer(producerSettings, settings, calls, timers, random, producers::remove);
         producers.add(producer);
         return producer;
     }
 
-    /** Creates a consumer with {@link ConsumerSettings#DEFAULT}; see {@link #newConsumer(ConsumerSettings)}. */
+    /**
+     * Creates a producer of typed keys and values with {@link ProducerSettings#DEFAULT}.
+     *
+     * @param <K> the key type
+     * @param <V> the value type
+     * @param keySerializer converts keys to bytes
+     * @param valueSerializer converts values to bytes
+     * @return a typed producer
+     */
+    public <K, V> TypedProducer<K, V> newProducer(Serializer<K> keySerializer, Serializer<V> valueSerializer) {
+        return newProducer(ProducerSettings.DEFAULT, keySerializer, valueSerializer);
+    }
+
+    /**
+     * Creates a producer of typed keys and values; see {@link #newProducer(ProducerSettings)}.
+     *
+     * @param <K> the key type
+     * @param <V> the value type
+     * @param producerSettings the producer's settings
+     * @param keySerializer converts keys to bytes
+     * @param valueSerializer converts values to bytes
+     * @return a typed producer
+     */
+    public <K, V> TypedProducer<K, V> newProducer(
+            ProducerSettings producerSettings, Serializer<K> keySerializer, Serializer<V> valueSerializer) {
+        return new TypedProducer<>(newProducer(producerSettings), keySerializer, valueSerializer);
+    }
+
+    /**
+     * Creates a consumer with {@link ConsumerSettings#DEFAULT}; see {@link #newConsumer(ConsumerSettings)}.
+     *
+     * @return a consumer of raw bytes, without a group
+     */
     public Consumer newConsumer() {
         return newConsumer(ConsumerSettings.DEFAULT);
     }
@@ -87,65 +155,94 @@ public final class MillraceClient implements AutoCloseable {
     /**
      * Creates a consumer, which reads nothing until it subscribes or is assigned partitions. The client holds the
      * consumer until one of the two is closed.
+     *
+     * @param consumerSettings the consumer's settings, including its group
+     * @return a consumer of raw bytes
      */
     public Consumer newConsumer(ConsumerSettings consumerSettings) {
-        Consumer consumer = new Consumer(consumerSettings, settings, calls, timers, random, consumers::remove);
+        DefaultConsumer consumer = new DefaultConsumer(consumerSettings, settings, calls, timers, random, consumers::remove);
         consumers.add(consumer);
         return consumer;
     }
 
-    /** How many of its producers are not closed. */
+    /**
+     * Creates a consumer of typed keys and values; see {@link #newConsumer(ConsumerSettings)}.
+     *
+     * @param <K> the key type
+     * @param <V> the value type
+     * @param consumerSettings the consumer's settings, including its group
+     * @param keyDeserializer converts bytes to keys
+     * @param valueDeserializer converts bytes to values
+     * @return a typed consumer
+     */
+    public <K, V> TypedConsumer<K, V> newConsumer(
+            ConsumerSettings consumerSettings, Deserializer<K> keyDeserializer, Deserializer<V> valueDeserializer) {
+        return new TypedConsumer<>(newConsumer(consumerSettings), keyDeserializer, valueDeserializer);
+    }
+
+    /** Returns the number of producers that are not closed. */
     int openProducers() {
         return producers.size();
     }
 
-    /** The number of consumers that are not closed. */
+    /** Returns the number of consumers that are not closed. */
     int openConsumers() {
         return consumers.size();
     }
 
     /**
-     * A reader of one partition; nothing to close.
+     * Returns a low-level reader of one partition.
      *
-     * @throws IllegalArgumentException if the topic's name is not valid or the partition is negative
+     * @param topic the topic's name
+     * @param partition the partition's number
+     * @return a reader, which need not be closed
+     * @throws IllegalArgumentException if the name is invalid or the partition is negative
      */
     public PartitionReader reader(String topic, int partition) {
-        return new PartitionReader(new TopicPartition(topic, partition), settings, calls);
+        return new DefaultPartitionReader(new TopicPartition(topic, partition), settings, calls);
     }
 
     /**
-     * How many partitions a topic has; blocks until that is known.
+     * Returns the number of partitions of a topic. Blocks until the metadata is available.
      *
-     * @throws MillraceException UNKNOWN_TOPIC, or what any call may fail with
+     * @param topic the topic's name
+     * @return the partition count
+     * @throws MillraceException UNKNOWN_TOPIC, or a connection error after the client's timeout
      */
     public int partitions(String topic) {
         return Futures.await(calls.metadata().recent(topic)).leaders().size();
     }
 
-    /** Topics and the cluster. */
+    /**
+     * Returns a client that manages topics, brokers and consumer groups.
+     *
+     * @return an admin client, which need not be closed
+     */
     public Admin admin() {
-        return new Admin(settings, calls);
+        return new DefaultAdmin(settings, calls);
     }
 
     /**
-     * Closes the consumers, and the producers, which wait for what they have taken to be acknowledged or to fail, and then the connections. Other
-     * calls that are under way fail with CLOSED.
+     * Closes the consumers, then the producers, then the connections. The producers first wait until their records are
+     * acknowledged or have failed. Other calls in progress fail with CLOSED.
+     *
+     * @throws IllegalStateException if called from a send callback or a record handler
      */
     @Override
     public void close() {
-        consumers.forEach(Consumer::checkMayClose);
-        producers.forEach(Producer::checkMayWait);
+        consumers.forEach(DefaultConsumer::checkNotInHandler);
+        producers.forEach(DefaultProducer::checkNotInCallback);
         List<Runnable> steps = new ArrayList<>();
         consumers.forEach(consumer -> steps.add(consumer::close));
         producers.forEach(producer -> steps.add(producer::close));
         steps.add(calls::close);
         steps.add(connections::close);
-        steps.add(whenClosed);
+        steps.add(onClose);
         RuntimeException failure = null;
         for (Runnable step : steps) {
             try {
                 step.run();
-            } catch (RuntimeException e) { // as of a listener: the others are closed all the same
+            } catch (RuntimeException e) { // For example from a rebalance listener. Still close the rest.
                 if (failure == null) {
                     failure = e;
                 } else {
@@ -158,9 +255,9 @@ public final class MillraceClient implements AutoCloseable {
         }
     }
 
-    /** Settings of a client; all have defaults. Not thread-safe. */
+    /** A builder of clients. Every setting has a default. Not thread-safe. */
     public static final class Builder {
-        /** Less than the broker's own limits on what waits in its queues, so that a lost broker is noticed. */
+        /** Shorter than the broker's limits on queueing time, so that the client detects a dead broker. */
         private static final Duration KEEP_ALIVE = Duration.ofSeconds(10);
 
         private static final Duration KEEP_ALIVE_TIMEOUT = Duration.ofSeconds(5);
@@ -178,51 +275,81 @@ public final class MillraceClient implements AutoCloseable {
         private Builder() {}
 
         /**
-         * Brokers to ask first, {@code host:port[,host:port…]}; the others are learned from them. {@code localhost:9092} unless
-         * set. Name several: any of them may be down.
+         * Sets the brokers to contact first. The client discovers the others from them. List several, because any of
+         * them may be down. The default is {@code localhost:9092}.
          *
-         * @throws IllegalArgumentException if it is not such a list
+         * @param addresses a comma-separated list of {@code host:port}
+         * @return this builder
+         * @throws IllegalArgumentException if the list is empty or malformed
          */
         public Builder bootstrap(String addresses) {
             return bootstrap(HostPort.parseList(addresses));
         }
 
-        /** The same, as a list that is not empty. */
+        /**
+         * Sets the brokers to contact first; see {@link #bootstrap(String)}.
+         *
+         * @param addresses at least one address
+         * @return this builder
+         */
         public Builder bootstrap(List<HostPort> addresses) {
             bootstrap = List.copyOf(addresses);
             return this;
         }
 
-        /** How long a call goes on trying; 30 s unless set. A producer has its own, {@link ProducerSettings#deliveryTimeout}. */
+        /**
+         * Sets how long a call may take, including retries. The default is 30 seconds. Producers use
+         * {@link ProducerSettings#deliveryTimeout} instead.
+         *
+         * @param newTimeout a positive duration
+         * @return this builder
+         */
         public Builder timeout(Duration newTimeout) {
             timeout = newTimeout;
             return this;
         }
 
-        /** How long to wait for one answer before asking again, perhaps another broker; 10 s unless set. */
+        /**
+         * Sets how long to wait for one response before retrying, possibly on another broker. The default is 10
+         * seconds.
+         *
+         * @param newAttemptTimeout a positive duration
+         * @return this builder
+         */
         public Builder attemptTimeout(Duration newAttemptTimeout) {
             attemptTimeout = newAttemptTimeout;
             return this;
         }
 
         /**
-         * How long to go on trying while no broker has ever answered: then the address is likely wrong, and a short time tells it
-         * sooner. As long as any call unless set.
+         * Sets how long to retry while no broker has ever responded. A short value reports a wrong address sooner. The
+         * default is the {@link #timeout}.
+         *
+         * @param newFirstContactTimeout the time limit
+         * @return this builder
          */
         public Builder firstContactTimeout(Duration newFirstContactTimeout) {
             firstContactTimeout = newFirstContactTimeout;
             return this;
         }
 
-        /** How long to wait between attempts; {@link RetryPolicy#DEFAULT} unless set. */
+        /**
+         * Sets the backoff between attempts. The default is {@link RetryPolicy#DEFAULT}.
+         *
+         * @param newRetryPolicy the policy
+         * @return this builder
+         */
         public Builder retryPolicy(RetryPolicy newRetryPolicy) {
             retryPolicy = newRetryPolicy;
             return this;
         }
 
         /**
-         * Where this process runs, in the words of the brokers' setting {@code millrace.rack}. Consumers that may read any replica then read those
-         * in this rack, and groups whose assignor is rack-aware know it. Empty unless set: nowhere in particular.
+         * Sets the rack in which this process runs. Consumers with follower reads prefer replicas in this rack, and the
+         * rack-aware assignor uses it. By default, there is no rack.
+         *
+         * @param newRack a value of the broker setting {@code millrace.rack}, or an empty string
+         * @return this builder
          */
         public Builder rack(String newRack) {
             rack = newRack;
@@ -230,8 +357,12 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * The id of the cluster that this client must talk to. Calls that reach any other cluster fail with {@link
-         * FailureReason#INCONSISTENT_CLUSTER_ID}. Unless set, the client keeps to the first cluster that responds.
+         * Sets the id of the cluster that this client must talk to. Calls that reach any other cluster fail with
+         * {@link FailureReason#INCONSISTENT_CLUSTER_ID}. By default, the client stays with the first cluster that
+         * responds.
+         *
+         * @param expectedClusterId the cluster id, or an empty string for the default
+         * @return this builder
          */
         public Builder clusterId(String expectedClusterId) {
             clusterId = expectedClusterId;
@@ -239,9 +370,10 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
-         * Makes the client; it connects when it is first used.
+         * Creates the client. It connects when it is first used.
          *
-         * @throws IllegalArgumentException if a setting is out of its range
+         * @return the client, which the caller must close
+         * @throws IllegalArgumentException if a setting is out of range
          */
         public MillraceClient build() {
             ClientSettings settings = new ClientSettings(
@@ -252,7 +384,7 @@ public final class MillraceClient implements AutoCloseable {
                     METADATA_AGE_MAX,
                     retryPolicy,
                     rack);
-            // A completion that waits for another call must not keep that call from completing.
+            // The pool is unbounded, so that a callback that waits for another call cannot block that call.
             ExecutorService executor = ClientThreads.pool();
             SystemTimers timers = new SystemTimers(executor);
             ClusterIdPin pin = new ClusterIdPin(clusterId);
@@ -261,7 +393,7 @@ public final class MillraceClient implements AutoCloseable {
                     address -> open(address, executor, pin),
                     executor,
                     timers,
-                    // Thread-safe, unlike the others.
+                    // Random is thread-safe, unlike most other generators.
                     new Random(),
                     () -> {
                         timers.close();
@@ -277,7 +409,7 @@ public final class MillraceClient implements AutoCloseable {
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())
                     .keepAliveTime(KEEP_ALIVE.toNanos(), TimeUnit.NANOSECONDS)
                     .keepAliveTimeout(KEEP_ALIVE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
-                    .maxInboundMessageSize(ANSWER_BYTES_MAX)
+                    .maxInboundMessageSize(Wires.RESPONSE_BYTES_MAX)
                     .build();
         }
     }

@@ -3,6 +3,13 @@ package io.millrace.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.producer.BatchMode;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.List;

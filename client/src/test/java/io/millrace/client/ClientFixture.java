@@ -1,6 +1,12 @@
 package io.millrace.client;
 
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.RetryPolicy;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.util.ClientThreads;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -10,7 +16,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A cluster of three, a client on virtual time, and what tests do with them. */
-final class ClientFixture implements AutoCloseable {
+public final class ClientFixture implements AutoCloseable {
     final FakeCluster cluster = new FakeCluster(3);
     final TestTimers timers = new TestTimers();
     private final ExecutorService threads = Executors.newCachedThreadPool(ClientThreads.named("test-client"));
@@ -61,7 +67,7 @@ final class ClientFixture implements AutoCloseable {
                 () -> {});
     }
 
-    static MillraceException failureOf(CompletableFuture<?> future) {
+    public static MillraceException failureOf(CompletableFuture<?> future) {
         try {
             Object value = future.join();
             throw new AssertionError("succeeded: " + value);

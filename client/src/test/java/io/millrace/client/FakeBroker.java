@@ -6,6 +6,8 @@ import io.grpc.StatusRuntimeException;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.FakeCluster.FakePartition;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.ClusterServiceGrpc;

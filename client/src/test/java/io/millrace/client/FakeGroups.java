@@ -101,7 +101,7 @@ final class FakeGroups {
         if (instanceInUse) {
             throw FakeCluster.error(Status.Code.FAILED_PRECONDITION, ErrorReason.INSTANCE_ID_IN_USE, null, Map.of());
         }
-        if (request.getMembership().getPattern().equals("(")) {
+        if (request.getMembership().getPattern().contains("(?=")) {
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, null, Map.of());
         }
         boolean joins = member == null;

@@ -3,6 +3,18 @@ package io.millrace.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.GroupSettings;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.consumer.RebalanceListener;
+import io.millrace.client.consumer.ResetPolicy;
+import io.millrace.client.consumer.WorkerSettings;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.FetchOffsetsRequest;
@@ -19,6 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -653,11 +666,30 @@ class GroupConsumerTest {
     }
 
     @Test
+    void aStringSubscribesToExactlyThatTopic() {
+        cluster.createTopic("orders.eu", 1);
+        cluster.createTopic("orders-eu", 1); // The name would match this topic if it were read as a pattern.
+        Consumer consumer = consumer(MANUAL);
+        consumer.subscribe("orders.eu");
+        pollUntil(() -> !consumer.assignment().isEmpty(), new ArrayList<>(), consumer);
+        assertThat(consumer.assignment()).isEqualTo(partitions("orders.eu", 0));
+    }
+
+    @Test
+    void aPatternKeepsItsFlags() {
+        cluster.createTopic("Orders-EU", 1);
+        Consumer consumer = consumer(MANUAL);
+        consumer.subscribe(Pattern.compile("orders-.*", Pattern.CASE_INSENSITIVE));
+        pollUntil(() -> !consumer.assignment().isEmpty(), new ArrayList<>(), consumer);
+        assertThat(consumer.assignment()).isEqualTo(partitions("Orders-EU", 0));
+    }
+
+    @Test
     void aPatternPicksUpTopicsThatAreCreatedLater() {
         cluster.createTopic("orders-eu", 1);
         cluster.createTopic("returns", 1);
         Consumer consumer = consumer(MANUAL);
-        consumer.subscribe("orders-.*");
+        consumer.subscribe(Pattern.compile("orders-.*"));
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> consumer.assignment().equals(partitions("orders-eu", 0)), records, consumer);
         cluster.createTopic("orders-us", 1);
@@ -785,7 +817,7 @@ class GroupConsumerTest {
         consumer.subscribe(List.of("orders"), listener("one"));
         pollUntil(() -> heard.size() == 1, new ArrayList<>(), consumer);
 
-        consumer.subscribe("(");
+        consumer.subscribe(Pattern.compile("(?=orders).*")); // RE2 has no lookahead.
         assertThatThrownBy(() -> consumer.poll(PATIENCE))
                 .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
                         .isEqualTo(FailureReason.INVALID_REQUEST));
@@ -825,7 +857,7 @@ class GroupConsumerTest {
     @Test
     void whoWaitsForRecordsForLongerThanThatStays() {
         Consumer patient = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(5)));
-        patient.subscribe("orders-.*");
+        patient.subscribe(Pattern.compile("orders-.*"));
         CompletableFuture<List<ConsumerRecord>> polled =
                 CompletableFuture.supplyAsync(() -> patient.poll(Duration.ofMinutes(1)));
         for (int topics = 1; topics <= 4; topics++) {

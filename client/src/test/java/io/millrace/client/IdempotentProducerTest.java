@@ -4,6 +4,14 @@ import static io.millrace.client.ClientFixture.failureOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.producer.BatchCompression;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.ProducerStats;
+import io.millrace.client.producer.RecordPosition;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.ErrorReason;
 import java.time.Duration;
@@ -321,19 +329,6 @@ class IdempotentProducerTest {
         assertThat(third.join().offset()).isEqualTo(1);
         assertThat(fourth.join().offset()).isEqualTo(2);
         assertThat(cluster.values("orders", 0)).containsExactly("2" + filling, "3" + filling, "4" + filling);
-    }
-
-    @Test
-    void whenAllEpochsAreUsedThereIsANewId() {
-        BatchNumbers numbers = new BatchNumbers();
-        numbers.begin(17);
-        for (int i = 0; i < Short.MAX_VALUE; i++) {
-            numbers.beginEpoch();
-        }
-        assertThat(numbers.needsProducerId()).isFalse();
-        numbers.beginEpoch();
-        assertThat(numbers.needsProducerId()).isTrue();
-        assertThat(numbers.exhaustedProducerId()).isEqualTo(17);
     }
 
     private static FakeCluster.Fault refusing(Status.Code code, ErrorReason reason) {

@@ -5,6 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
+import io.millrace.client.admin.Admin;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.OffsetRange;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;

@@ -7,6 +7,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.grpc.Status;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.producer.PartitionChooser;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerHooks;
+import io.millrace.client.producer.ProducerInterceptor;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.v1.ErrorReason;

@@ -6,6 +6,18 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.grpc.Status;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.producer.CodecSelection;
+import io.millrace.client.producer.BatchCompression;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerHooks;
+import io.millrace.client.producer.ProducerInterceptor;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.ProducerStats;
+import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.Partitioner;
@@ -694,7 +706,7 @@ class ProducerTest {
     @ParameterizedTest
     @CsvSource({"1023, NONE", "1024, LZ4", "102400, LZ4", "102401, ZSTD"})
     void automaticCompressionGoesBySize(int batchBytes, Compression codec) {
-        assertThat(BatchCompression.AUTO.forSize(batchBytes)).isEqualTo(codec);
+        assertThat(CodecSelection.forSize(BatchCompression.AUTO, batchBytes)).isEqualTo(codec);
     }
 
     @Test

@@ -1,5 +1,7 @@
 package io.millrace.client;
 
+import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.client.internal.util.Timers;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,7 +12,7 @@ import java.util.concurrent.Executors;
  * Time that passes only by waiting: whoever asks to wait is called at once, and the clock stands where the wait would have
  * ended. So no test sleeps, and a minute of retries takes no time. While held, those who wait do so until released.
  */
-final class TestTimers implements Timers, AutoCloseable {
+public final class TestTimers implements Timers, AutoCloseable {
     private final ExecutorService executor = Executors.newSingleThreadExecutor(ClientThreads.named("test-timers"));
     private final List<Duration> waits = new ArrayList<>();
     private final List<Runnable> held = new ArrayList<>();
@@ -51,7 +53,7 @@ final class TestTimers implements Timers, AutoCloseable {
         }
     }
 
-    synchronized void pass(Duration time) {
+    public synchronized void pass(Duration time) {
         nowNanos += time.toNanos();
     }
 

@@ -3,9 +3,9 @@ package io.millrace.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.RecordPosition;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.RecordPosition;
 import io.millrace.protocol.Bytes;
 import java.nio.file.Path;
 import java.util.ArrayList;

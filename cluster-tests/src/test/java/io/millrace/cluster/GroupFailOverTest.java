@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
-import io.millrace.client.GroupDescription;
-import io.millrace.client.GroupListing;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.OffsetReset;
-import io.millrace.client.TopicDescription;
+import io.millrace.client.admin.GroupDescription;
+import io.millrace.client.admin.GroupListing;
+import io.millrace.client.admin.OffsetReset;
+import io.millrace.client.admin.TopicDescription;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.DescribeGroupRequest;

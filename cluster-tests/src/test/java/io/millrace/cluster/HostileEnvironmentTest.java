@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -2,8 +2,8 @@ package io.millrace.cluster;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.cli.Commands;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.cli.Commands;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;

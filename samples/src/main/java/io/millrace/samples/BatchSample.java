@@ -1,11 +1,11 @@
 package io.millrace.samples;
 
-import io.millrace.client.BatchMode;
-import io.millrace.client.FailureReason;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.SendResult;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.producer.BatchMode;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
 import java.util.List;

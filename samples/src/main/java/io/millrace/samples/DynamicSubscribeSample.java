@@ -1,15 +1,16 @@
 package io.millrace.samples;
 
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerRecord;
-import io.millrace.client.ConsumerSettings;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.ProducerRecord;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
 
 /** Changes what a running consumer reads: another topic by name, then all topics that match a pattern, one created later among them. */
 public final class DynamicSubscribeSample {
@@ -31,7 +32,7 @@ public final class DynamicSubscribeSample {
             awaitRecord(client, consumer, EU);
             consumer.subscribe(Set.of(EU, US)); // no restart, and eu does not pause
             awaitRecord(client, consumer, US);
-            consumer.subscribe("sample-dynamic-.*");
+            consumer.subscribe(Pattern.compile("sample-dynamic-.*"));
             Sample.createTopic(client, later, 1);
             awaitRecord(client, consumer, later);
             awaitRecord(client, consumer, EU);

@@ -1,11 +1,11 @@
 package io.millrace.samples;
 
-import io.millrace.client.BatchCompression;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.ProducerSettings;
-import io.millrace.client.ProducerStats;
+import io.millrace.client.producer.BatchCompression;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.ProducerStats;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.Locale;

@@ -17,7 +17,7 @@ import io.millrace.protocol.v1.ProduceResponse;
 import java.util.List;
 
 /**
- * What an idempotent producer does when an answer is lost, step by step over the gRPC API. {@link io.millrace.client.Producer}
+ * What an idempotent producer does when an answer is lost, step by step over the gRPC API. {@link io.millrace.client.producer.Producer}
  * does so by itself, unless told otherwise; this is for those who write a client in another language.
  */
 public final class IdempotentRetrySample {

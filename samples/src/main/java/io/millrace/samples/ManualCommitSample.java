@@ -1,12 +1,12 @@
 package io.millrace.samples;
 
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerRecord;
-import io.millrace.client.ConsumerSettings;
-import io.millrace.client.GroupSettings;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.OffsetAndMetadata;
-import io.millrace.client.ProducerRecord;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.GroupSettings;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;

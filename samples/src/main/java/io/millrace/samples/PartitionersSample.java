@@ -1,10 +1,10 @@
 package io.millrace.samples;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerHooks;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.ProducerSettings;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerHooks;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
 import io.millrace.protocol.Bytes;
 import java.util.Set;
 import java.util.TreeSet;

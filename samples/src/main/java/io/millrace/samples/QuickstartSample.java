@@ -1,11 +1,11 @@
 package io.millrace.samples;
 
-import io.millrace.client.FetchedRecords;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.PartitionReader;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.RecordPosition;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.RecordPosition;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;

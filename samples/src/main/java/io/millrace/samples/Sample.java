@@ -1,14 +1,14 @@
 package io.millrace.samples;
 
-import io.millrace.client.Admin;
-import io.millrace.client.FailureReason;
-import io.millrace.client.FetchedRecords;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.MillraceException;
-import io.millrace.client.PartitionReader;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.SendResult;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;

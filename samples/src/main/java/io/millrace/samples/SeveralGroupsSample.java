@@ -1,10 +1,10 @@
 package io.millrace.samples;
 
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerRecord;
-import io.millrace.client.ConsumerSettings;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.ProducerRecord;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.List;

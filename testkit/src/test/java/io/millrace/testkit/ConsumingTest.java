@@ -2,14 +2,14 @@ package io.millrace.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.client.Admin;
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerRecord;
-import io.millrace.client.ConsumerSettings;
-import io.millrace.client.FetchOptions;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.time.Duration;

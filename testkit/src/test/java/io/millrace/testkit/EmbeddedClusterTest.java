@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.broker.config.InvalidSettingsException;
-import io.millrace.client.Admin;
-import io.millrace.client.BatchMode;
-import io.millrace.client.FailureReason;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.RecordPosition;
-import io.millrace.client.SendResult;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.producer.BatchMode;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
 import java.io.IOException;

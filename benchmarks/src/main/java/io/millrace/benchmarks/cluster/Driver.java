@@ -1,7 +1,7 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.client.load.Load;
-import io.millrace.client.load.Payloads;
+import io.millrace.cli.load.Load;
+import io.millrace.cli.load.Payloads;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;

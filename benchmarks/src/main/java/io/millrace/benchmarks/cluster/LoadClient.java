@@ -1,6 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.client.load.Load;
+import io.millrace.cli.load.Load;
 import java.util.List;
 import java.util.function.IntConsumer;
 

@@ -1,12 +1,12 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerSettings;
+import io.millrace.cli.load.Load;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.ProducerSettings;
-import io.millrace.client.load.Load;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.Idempotence;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.client.load.Load;
+import io.millrace.cli.load.Load;
 import io.nats.client.Connection;
 import io.nats.client.Dispatcher;
 import io.nats.client.JetStream;

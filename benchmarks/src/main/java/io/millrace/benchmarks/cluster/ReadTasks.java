@@ -1,7 +1,7 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.client.load.Load;
-import io.millrace.client.load.Payloads;
+import io.millrace.cli.load.Load;
+import io.millrace.cli.load.Payloads;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerSettings;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

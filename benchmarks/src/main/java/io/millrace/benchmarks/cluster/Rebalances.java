@@ -1,6 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.client.load.Payloads;
+import io.millrace.cli.load.Payloads;
 import java.util.EnumMap;
 import java.util.HashSet;
 import java.util.Map;

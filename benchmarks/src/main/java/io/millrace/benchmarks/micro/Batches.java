@@ -1,6 +1,6 @@
 package io.millrace.benchmarks.micro;
 
-import io.millrace.client.load.Payloads;
+import io.millrace.cli.load.Payloads;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import java.util.List;

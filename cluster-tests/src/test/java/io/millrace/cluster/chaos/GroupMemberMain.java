@@ -1,14 +1,14 @@
 package io.millrace.cluster.chaos;
 
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerRecord;
-import io.millrace.client.ConsumerSettings;
-import io.millrace.client.GroupSettings;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.MillraceException;
-import io.millrace.client.OffsetAndMetadata;
-import io.millrace.client.RebalanceListener;
-import io.millrace.client.WorkerSettings;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.GroupSettings;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.consumer.RebalanceListener;
+import io.millrace.client.consumer.WorkerSettings;
 import io.millrace.cluster.chaos.GroupAudit.Event;
 import io.millrace.cluster.chaos.GroupAudit.Kind;
 import io.millrace.protocol.TopicPartition;

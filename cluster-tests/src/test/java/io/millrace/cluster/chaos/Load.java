@@ -3,10 +3,10 @@ package io.millrace.cluster.chaos;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.MillraceException;
-import io.millrace.client.PartitionReader;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;

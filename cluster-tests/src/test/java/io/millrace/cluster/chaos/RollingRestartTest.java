@@ -2,11 +2,11 @@ package io.millrace.cluster.chaos;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerRecord;
-import io.millrace.client.ConsumerSettings;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.ResetPolicy;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.ResetPolicy;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.TopicPartition;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 package com.example.orders;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.Producer;
-import io.millrace.client.ProducerRecord;
-import io.millrace.client.RecordPosition;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.RecordPosition;
 import io.millrace.protocol.Bytes;
 import java.util.concurrent.CompletableFuture;
 

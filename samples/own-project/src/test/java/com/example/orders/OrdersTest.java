@@ -4,11 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import io.millrace.client.Admin;
-import io.millrace.client.Consumer;
-import io.millrace.client.ConsumerRecord;
 import io.millrace.client.MillraceClient;
-import io.millrace.client.RecordPosition;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.producer.RecordPosition;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
 import java.time.Duration;

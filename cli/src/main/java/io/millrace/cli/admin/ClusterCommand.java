@@ -1,0 +1,151 @@
+package io.millrace.cli.admin;
+
+import com.fasterxml.jackson.core.JsonGenerator;
+import io.millrace.cli.support.ClientCommand;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.Json;
+import io.millrace.cli.support.Table;
+import io.millrace.cli.support.Text;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.ClusterDescription;
+import io.millrace.client.admin.ClusterDescription.BrokerDescription;
+import io.millrace.client.admin.LeaderPlan;
+import io.millrace.client.admin.ReplicaPlan;
+import java.io.IOException;
+import java.util.OptionalInt;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** {@code millrace cluster}. */
+@Command(
+        name = "cluster",
+        mixinStandardHelpOptions = true,
+        description = "Show the brokers, which of them are up, and which one runs the controller; 'status' shows more.")
+public final class ClusterCommand extends ClientCommand {
+    @Option(names = "--json", description = "Print one JSON document instead of a table.")
+    private boolean json;
+
+    private ClusterCommand(Console console) {
+        super(console);
+    }
+
+    public static CommandLine commandLine(Console console) {
+        return new CommandLine(new ClusterCommand(console))
+                .addSubcommand(new ClusterStatusCommand(console))
+                .addSubcommand(VoterCommands.commandLine(console))
+                .addSubcommand(new RebalanceLeaders(console))
+                .addSubcommand(new RebalanceReplicas(console));
+    }
+
+    @Override
+    protected void run(MillraceClient client) {
+        ClusterDescription cluster = client.admin().describeCluster();
+        console.print(json ? Json.line(out -> write(out, cluster)) : table(cluster));
+    }
+
+    private static String table(ClusterDescription cluster) {
+        Table table = new Table("BROKER", "CLIENT", "HTTP", "STATE");
+        for (BrokerDescription broker : cluster.brokers()) {
+            boolean controls = cluster.controllerId().equals(OptionalInt.of(broker.id()));
+            String state = (broker.alive() ? "up" : "down") + (controls ? ", controller" : "");
+            table.row(broker.id(), broker.client(), broker.http(), state);
+        }
+        return "cluster " + cluster.clusterId() + "\n" + table;
+    }
+
+    @Command(
+            name = "rebalance-leaders",
+            mixinStandardHelpOptions = true,
+            description = "Move leaders, all at once, until brokers carry about the same, by number and by load.")
+    static final class RebalanceLeaders extends ClientCommand {
+        @Option(names = "--dry-run", description = "Only show what would be moved, and why.")
+        private boolean dryRun;
+
+        RebalanceLeaders(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            console.print(told(client.admin().rebalanceLeaders(dryRun), dryRun));
+        }
+
+        static String told(LeaderPlan plan, boolean dryRun) {
+            Table moves = new Table("PARTITION", "FROM", "TO", "REASON");
+            plan.moves()
+                    .forEach(move ->
+                            moves.row(move.topic() + "-" + move.partition(), move.from(), move.to(), move.reason()));
+            Table brokers = new Table("BROKER", "CARRIES", "AFTERWARDS");
+            plan.brokers()
+                    .forEach(share ->
+                            brokers.row(share.broker(), Text.percent(share.before()), Text.percent(share.after())));
+            return plan.moves().isEmpty()
+                    ? "leaders are as even as they can be\n" + brokers
+                    : (dryRun ? "would move " : "moving ")
+                            + Text.count(plan.moves().size(), "leader", "leaders") + "\n" + moves + brokers;
+        }
+    }
+
+    @Command(
+            name = "rebalance-replicas",
+            mixinStandardHelpOptions = true,
+            description =
+                    "Move replicas, a few at a time, until brokers carry about the same for their capacity, by number and by"
+                            + " what is written and kept: above all after a broker was added. 'broker list' shows how far it is.")
+    static final class RebalanceReplicas extends ClientCommand {
+        @Option(names = "--dry-run", description = "Only show what would be moved, and why.")
+        private boolean dryRun;
+
+        @Option(names = "--stop", description = "Begin nothing more, and undo what is under way.")
+        private boolean stop;
+
+        RebalanceReplicas(Console console) {
+            super(console);
+        }
+
+        @Override
+        protected void check() {
+            if (stop && dryRun) {
+                throw wrongUsage("--stop cannot be tried: --dry-run is given as well");
+            }
+        }
+
+        @Override
+        protected void run(MillraceClient client) {
+            if (stop) {
+                client.admin().stopRebalancingReplicas();
+                console.print("no more replicas are moved to even out what brokers carry\n");
+            } else {
+                console.print(told(client.admin().rebalanceReplicas(dryRun), dryRun));
+            }
+        }
+
+        static String told(ReplicaPlan plan, boolean dryRun) {
+            return plan.moves().isEmpty()
+                    ? "replicas are as even as they can be\n" + MovePrinter.shares(plan.brokers())
+                    : MovePrinter.plan(plan.moves(), plan.brokers(), dryRun);
+        }
+    }
+
+    private static void write(JsonGenerator out, ClusterDescription cluster) throws IOException {
+        out.writeStartObject();
+        out.writeStringField("clusterId", cluster.clusterId());
+        if (cluster.controllerId().isPresent()) {
+            out.writeNumberField("controllerId", cluster.controllerId().getAsInt());
+        } else {
+            out.writeNullField("controllerId");
+        }
+        out.writeArrayFieldStart("brokers");
+        for (BrokerDescription broker : cluster.brokers()) {
+            out.writeStartObject();
+            out.writeNumberField("id", broker.id());
+            out.writeStringField("client", broker.client().toString());
+            out.writeStringField("http", broker.http());
+            out.writeBooleanField("alive", broker.alive());
+            out.writeEndObject();
+        }
+        out.writeEndArray();
+        out.writeEndObject();
+    }
+}

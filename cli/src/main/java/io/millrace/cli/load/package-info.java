@@ -1,0 +1,8 @@
+/**
+ * The load generator and its measurements, shared by {@code millrace bench} and the benchmarks. Start with
+ * {@code Load}.
+ */
+@NullMarked
+package io.millrace.cli.load;
+
+import org.jspecify.annotations.NullMarked;

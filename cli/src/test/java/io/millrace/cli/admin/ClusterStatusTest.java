@@ -1,0 +1,39 @@
+package io.millrace.cli.admin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.admin.BrokerHealth.Affected;
+import io.millrace.client.admin.BrokerHealth.Problem;
+import io.millrace.client.admin.BrokerHealth.Status;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class ClusterStatusTest {
+    /** What a broker says: all of them counted, the first 100 named. */
+    private static Problem problem(String name, int from, int count) {
+        List<Affected> named = IntStream.range(from, from + Math.min(100, count))
+                .mapToObj(i -> new Affected("orders-" + i, "", Instant.EPOCH.plusSeconds(from)))
+                .toList();
+        return new Problem(name, Status.WARNING, count, Instant.EPOCH, "wait", named);
+    }
+
+    private static int count(Problem... seen) {
+        return ClusterStatus.merged(List.of(seen)).get(0).count();
+    }
+
+    @Test
+    void whatEachBrokerSeesAloneIsAddedUp() {
+        assertThat(count(problem("UNDER_REPLICATED", 0, 5_000), problem("UNDER_REPLICATED", 5_000, 4_000)))
+                .isEqualTo(9_000);
+    }
+
+    @Test
+    void whatAllSeeIsCountedOnce() {
+        assertThat(count(problem("NO_LEADER", 0, 5_000), problem("NO_LEADER", 0, 4_999)))
+                .isEqualTo(5_000);
+        assertThat(count(problem("NO_LEADER", 0, 3), problem("NO_LEADER", 2, 3)))
+                .isEqualTo(5);
+    }
+}

@@ -1,0 +1,246 @@
+package io.millrace.cli.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.ExitStatus;
+import io.millrace.client.admin.BrokerConfig;
+import io.millrace.client.admin.BrokerListing;
+import io.millrace.client.admin.MovePlan;
+import io.millrace.client.admin.PartitionReassignment;
+import io.millrace.client.admin.ReplicaPlan;
+import io.millrace.client.common.HostPort;
+import io.millrace.protocol.TopicPartition;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class MoveCommandsTest {
+    private static final int MIB = 1 << 20;
+
+    private static String errorOf(String... args) {
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        int status = MillraceCli.run(
+                new Console(
+                        new ByteArrayInputStream(new byte[0]),
+                        new ByteArrayOutputStream(),
+                        new PrintStream(err, true, UTF_8),
+                        Map.of(),
+                        false),
+                args);
+        assertThat(status).isEqualTo(ExitStatus.USAGE);
+        return err.toString(UTF_8);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"orders", "orders:", ":0", "orders:x", "orders:-1", "a/b:0"})
+    void aPartitionIsNamedByTopicAndNumber(String partition) {
+        assertThat(errorOf("topic", "reassign", partition, "--to", "1"))
+                .contains("'" + partition + "' is not TOPIC:PARTITION, such as orders:0");
+    }
+
+    @Test
+    void whereToIsSaidOrThatItIsUndone() {
+        String either =
+                "either TOPIC:PARTITION with --to or --cancel, or TOPIC with --replication-factor, or nothing of that";
+        assertThat(errorOf("topic", "reassign", "orders:0")).contains(either);
+        assertThat(errorOf("topic", "reassign", "orders:0", "--to", "1", "--cancel"))
+                .contains(either);
+        assertThat(errorOf("topic", "reassign", "--cancel")).contains(either);
+        assertThat(errorOf("topic", "reassign", "--replication-factor", "3")).contains(either);
+        assertThat(errorOf("topic", "reassign", "orders", "--replication-factor", "3", "--to", "1"))
+                .contains(either);
+        assertThat(errorOf("topic", "reassign", "orders:0", "--to", "one")).contains("--to");
+    }
+
+    @Test
+    void aBrokerIsANumber() {
+        assertThat(errorOf("broker", "drain")).contains("BROKER");
+        assertThat(errorOf("broker", "drain", "three")).contains("three");
+    }
+
+    @Test
+    void brokerWithoutASubcommandPrintsHelp() {
+        assertThat(errorOf("broker")).contains("Usage: millrace broker", "start", "list", "drain");
+        assertThat(errorOf("broker", "start")).contains("run by the launcher: bin/millrace broker start");
+    }
+
+    @Test
+    void whoseSettingsAreChangedIsSaid() {
+        assertThat(errorOf("broker", "config")).contains("describe, set or unset");
+        assertThat(errorOf("broker", "config", "set", "a=1")).contains("--broker", "--all");
+        assertThat(errorOf("broker", "config", "set", "--all", "--broker", "1", "a=1"))
+                .contains("mutually exclusive");
+        assertThat(errorOf("broker", "config", "set", "--all")).contains("NAME=VALUE");
+        assertThat(errorOf("broker", "config", "set", "--all", "a")).contains("a");
+        assertThat(errorOf("broker", "config", "unset", "--broker", "1")).contains("NAME");
+    }
+
+    @Test
+    void aConfigurationIsToldWithItsOrigins() {
+        BrokerConfig config = new BrokerConfig(
+                2,
+                List.of(
+                        new BrokerConfig.Setting("millrace.client.port", "9093", "FILE", "b.conf:3", false),
+                        new BrokerConfig.Setting("millrace.moves-per-broker", "5", "DEFAULT", "", true)),
+                Map.of(OptionalInt.of(2), new TreeMap<>(Map.of("retention-time", "7 days"))));
+        assertThat(ConfigCommands.Describe.settings(config).toString())
+                .isEqualTo(
+                        """
+                        SETTING                    VALUE  ORIGIN   WHERE     CHANGE
+                        millrace.client.port       9093   FILE     b.conf:3  restart
+                        millrace.moves-per-broker  5      DEFAULT  -         live
+                        """);
+        assertThat(ConfigCommands.Describe.given(config, true))
+                .isEqualTo("nothing was set for all brokers while brokers run\n");
+        assertThat(ConfigCommands.Describe.given(config, false))
+                .isEqualTo(
+                        """
+                        WHOSE     SETTING         VALUE
+                        broker 2  retention-time  7 days
+                        """);
+    }
+
+    @Test
+    void whoUnsetsWhatWasNotSetIsToldSo() {
+        List<String> names = List.of("retention-time", "moves-per-broker");
+        assertThat(ConfigCommands.Unset.told(true, OptionalInt.of(2), names))
+                .isEqualTo("not set any more for broker 2: retention-time, moves-per-broker\n");
+        assertThat(ConfigCommands.Unset.told(false, OptionalInt.empty(), names))
+                .isEqualTo("nothing to unset for all brokers: retention-time, moves-per-broker;"
+                        + " 'broker config describe' shows what is set\n");
+    }
+
+    @Test
+    void whatIsInTheWayOfAMoveIsToldOnceAndNotOfEveryElection() {
+        WaitingNotice notice = new WaitingNotice();
+        assertThat(notice.look("no leader")).isEmpty();
+        assertThat(notice.look("")).as("only an election").isEmpty();
+        assertThat(notice.look("no leader")).isEmpty();
+        assertThat(notice.look("no leader")).contains("no leader");
+        assertThat(notice.look("no leader")).as("told").isEmpty();
+        assertThat(notice.look("")).isEmpty();
+        assertThat(notice.look("no leader")).isEmpty();
+        assertThat(notice.look("no leader")).as("again").isPresent();
+    }
+
+    @Test
+    void whatIsUnderWayIsShownWithWhatItWaitsFor() {
+        assertThat(ReassignCommand.table(List.of(
+                        new PartitionReassignment(
+                                new TopicPartition("orders", 0),
+                                List.of(1, 2),
+                                List.of(1, 3),
+                                PartitionReassignment.Cause.REQUESTED,
+                                ""),
+                        new PartitionReassignment(
+                                new TopicPartition("orders", 1),
+                                List.of(2, 1),
+                                List.of(3, 1),
+                                PartitionReassignment.Cause.DRAIN,
+                                "orders-1 has no leader"))))
+                .isEqualTo(
+                        """
+                        PARTITION  ON   TO   CAUSE      WAITS FOR
+                        orders-0   1,2  1,3  requested  -
+                        orders-1   2,1  3,1  drain      orders-1 has no leader
+                        """);
+    }
+
+    @Test
+    void brokersThatAreDrainedAreShownWithWhatIsLeftAndWhatIsInTheWay() {
+        List<BrokerListing> brokers = List.of(
+                listing(1, false, 7, ""), listing(2, true, 3, "orders-0 has no leader"), listing(3, true, 0, ""));
+        assertThat(BrokerCommands.ListAll.table(brokers))
+                .isEqualTo(
+                        """
+                        BROKER  CLIENT     STATE                 RACK  REPLICAS  LEADERS  MOVING  METADATA
+                        1       host:9092  up                    -     7         0        0       votes
+                        2       host:9092  up, draining: 3 left  -     3         0        0       votes
+                        3       host:9092  up, drained           -     0         0        0       votes
+                        """);
+        assertThat(BrokerCommands.waiting(brokers)).isEqualTo("the drain of broker 2 waits: orders-0 has no leader\n");
+    }
+
+    @Test
+    void whoWaitsForADrainHearsThatItWasEnded() {
+        assertThat(BrokerCommands.isDraining(listing(3, false, 6, ""), false))
+                .as("not known there yet")
+                .isFalse();
+        assertThat(BrokerCommands.isDraining(listing(3, true, 6, ""), false)).isTrue();
+        assertThatThrownBy(() -> BrokerCommands.isDraining(listing(3, false, 6, ""), true))
+                .isInstanceOf(CliException.class)
+                .hasMessage(
+                        "broker 3 is not drained any more: somebody has ended that ('broker undrain'). It holds 6 replicas");
+    }
+
+    @Test
+    void whoWaitsForAMoveHearsThatThePartitionIsElsewhere() {
+        TopicPartition moved = new TopicPartition("orders", 0);
+        assertThat(ReassignCommand.problemWith(moved, List.of(3, 4), List.of(3, 4)))
+                .isEmpty();
+        assertThat(ReassignCommand.problemWith(moved, List.of(3, 4), List.of(1, 3)))
+                .contains("orders-0 is on brokers 1,3, not on 3,4: this move was cancelled or replaced by another");
+    }
+
+    @Test
+    void aDrainedBrokerThatTheMetadataNeedsIsNotCalledSafeToStop() {
+        List<BrokerListing> all = List.of(voter(1, true), voter(2, true), voter(3, true));
+        assertThat(BrokerCommands.whyNeeded(all, 3)).isEmpty();
+        List<BrokerListing> oneAway = List.of(voter(1, false), voter(2, true), voter(3, true));
+        assertThat(BrokerCommands.whyNeeded(oneAway, 3))
+                .contains("but do not stop it now, since of the 3 brokers that vote on the cluster's metadata only 1"
+                        + " would be left");
+        assertThat(BrokerCommands.whyNeeded(oneAway, 4)).as("does not vote").isEmpty();
+    }
+
+    private static BrokerListing listing(int id, boolean draining, int replicas, String waitsFor) {
+        return listing(id, true, draining, replicas, waitsFor);
+    }
+
+    private static BrokerListing voter(int id, boolean alive) {
+        return listing(id, alive, false, 0, "");
+    }
+
+    private static BrokerListing listing(int id, boolean alive, boolean draining, int replicas, String waitsFor) {
+        return new BrokerListing(
+                id, new HostPort("host", 9092), alive, draining, Optional.empty(), replicas, 0, 0, true, waitsFor);
+    }
+
+    @Test
+    void aPlanIsToldWithItsReasonsAndTheLoadOfEachBroker() {
+        MovePlan plan = new MovePlan(
+                List.of(new MovePlan.Move(
+                        new TopicPartition("orders", 0), List.of(1, 2), List.of(1, 3), "broker 2 is drained")),
+                List.of(
+                        new ReplicaPlan.BrokerShare(
+                                2, new ReplicaPlan.Held(1, 0, MIB, 9 * MIB, 1.5), new ReplicaPlan.Held(0, 0, 0, 0, 0)),
+                        new ReplicaPlan.BrokerShare(
+                                3, new ReplicaPlan.Held(0, 0, 0, 0, 0), new ReplicaPlan.Held(1, 0, MIB, 9 * MIB, 1.5))),
+                List.of());
+        assertThat(MovePrinter.plan(plan, true))
+                .isEqualTo(
+                        """
+                        1 partition would be moved
+                        PARTITION  FROM  TO   REASON
+                        orders-0   1,2   1,3  broker 2 is drained
+
+                        BROKER  REPLICAS  LEADERS  IN/S                SIZE                CARRIES
+                        2       1 -> 0    0        1.0 MiB -> 0.0 MiB  9.0 MiB -> 0.0 MiB  150 % -> 0 %
+                        3       0 -> 1    0        0.0 MiB -> 1.0 MiB  0.0 MiB -> 9.0 MiB  0 % -> 150 %
+                        """);
+        assertThat(MovePrinter.plan(plan, false)).startsWith("1 partition to be moved\n");
+    }
+}

@@ -1,0 +1,407 @@
+package io.millrace.client.internal.admin;
+
+import io.grpc.MethodDescriptor;
+import io.millrace.client.admin.Admin;
+import io.millrace.client.admin.BrokerConfig;
+import io.millrace.client.admin.BrokerHealth;
+import io.millrace.client.admin.BrokerListing;
+import io.millrace.client.admin.ClusterDescription;
+import io.millrace.client.admin.GroupDescription;
+import io.millrace.client.admin.GroupListing;
+import io.millrace.client.admin.LeaderPlan;
+import io.millrace.client.admin.MovePlan;
+import io.millrace.client.admin.NewTopic;
+import io.millrace.client.admin.OffsetReset;
+import io.millrace.client.admin.PartitionReassignment;
+import io.millrace.client.admin.QuorumDescription;
+import io.millrace.client.admin.ReplicaPlan;
+import io.millrace.client.admin.TopicChange;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.network.Calls;
+import io.millrace.client.internal.network.Calls.Reply;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.util.Durations;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.v1.AdminServiceGrpc;
+import io.millrace.protocol.v1.AlterBrokerConfigRequest;
+import io.millrace.protocol.v1.AlterTopicRequest;
+import io.millrace.protocol.v1.ChangeVoterRequest;
+import io.millrace.protocol.v1.ChangeVoterResponse;
+import io.millrace.protocol.v1.ClusterServiceGrpc;
+import io.millrace.protocol.v1.CreateTopicRequest;
+import io.millrace.protocol.v1.DeleteGroupRequest;
+import io.millrace.protocol.v1.DeleteTopicRequest;
+import io.millrace.protocol.v1.DescribeBrokerConfigRequest;
+import io.millrace.protocol.v1.DescribeGroupRequest;
+import io.millrace.protocol.v1.DescribeTopicRequest;
+import io.millrace.protocol.v1.DrainBrokerRequest;
+import io.millrace.protocol.v1.GetHealthRequest;
+import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.GroupServiceGrpc;
+import io.millrace.protocol.v1.ListBrokersRequest;
+import io.millrace.protocol.v1.ListGroupsRequest;
+import io.millrace.protocol.v1.ListReassignmentsRequest;
+import io.millrace.protocol.v1.ListTopicsRequest;
+import io.millrace.protocol.v1.ListVotersRequest;
+import io.millrace.protocol.v1.PartitionDestination;
+import io.millrace.protocol.v1.PartitionReplicas;
+import io.millrace.protocol.v1.ReassignPartitionsRequest;
+import io.millrace.protocol.v1.RebalanceLeadersRequest;
+import io.millrace.protocol.v1.RebalanceReplicasRequest;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.Topic;
+import io.millrace.protocol.v1.TopicPartitions;
+import io.millrace.protocol.v1.TopicReplication;
+import io.millrace.protocol.v1.TransferLeaderRequest;
+import io.millrace.protocol.v1.UndrainBrokerRequest;
+import io.millrace.protocol.v1.UnregisterBrokerRequest;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+
+/** The implementation of {@link Admin}. It builds the gRPC requests and waits for the responses. Thread-safe. */
+public final class DefaultAdmin implements Admin {
+    /** A broker responds within 2 s. A health check must not wait long for one that hangs. */
+    private static final Duration HEALTH_TIMEOUT = Duration.ofSeconds(4);
+
+    private final ClientSettings settings;
+    private final Calls calls;
+
+    public DefaultAdmin(ClientSettings settings, Calls calls) {
+        this.settings = settings;
+        this.calls = calls;
+    }
+
+    @Override
+    public TopicDescription createTopic(NewTopic newTopic) {
+        return createTopic(newTopic, leaderWait());
+    }
+
+    @Override
+    public TopicDescription createTopic(NewTopic newTopic, Duration leaderWait) {
+        CreateTopicRequest request = CreateTopicRequest.newBuilder()
+                .setName(newTopic.name())
+                .setPartitions(newTopic.partitions())
+                .setReplicationFactor(newTopic.replicationFactor())
+                .addAllAssignment(assignment(newTopic.assignment()))
+                .putAllSettings(newTopic.settings())
+                .setLeaderWaitMillis(millis(leaderWait))
+                .build();
+        Topic topic = Futures.await(change(AdminServiceGrpc.getCreateTopicMethod(), request))
+                .getTopic();
+        calls.metadata().learn(topic);
+        return AdminResponses.topic(topic, List.of());
+    }
+
+    @Override
+    public TopicDescription alterTopic(String name, Map<String, String> settings, List<String> reset, int partitions) {
+        return alterTopic(new TopicChange(name, settings, reset, partitions), leaderWait());
+    }
+
+    @Override
+    public TopicDescription alterTopic(TopicChange change, Duration leaderWait) {
+        AlterTopicRequest request = AlterTopicRequest.newBuilder()
+                .setName(change.name())
+                .putAllSettings(change.settings())
+                .addAllResetSettings(change.reset())
+                .setPartitions(change.partitions())
+                .addAllAssignment(assignment(change.assignment()))
+                .setLeaderWaitMillis(millis(leaderWait))
+                .build();
+        Topic topic = Futures.await(change(AdminServiceGrpc.getAlterTopicMethod(), request))
+                .getTopic();
+        calls.metadata().learn(topic);
+        return AdminResponses.topic(topic, List.of());
+    }
+
+    @Override
+    public void deleteTopic(String name) {
+        DeleteTopicRequest request =
+                DeleteTopicRequest.newBuilder().setName(name).build();
+        Futures.await(change(AdminServiceGrpc.getDeleteTopicMethod(), request));
+        calls.metadata().forget(name);
+    }
+
+    @Override
+    public List<TopicDescription> listTopics(boolean includeInternal) {
+        ListTopicsRequest request = ListTopicsRequest.newBuilder()
+                .setIncludeInternal(includeInternal)
+                .build();
+        return Futures.await(calls.read(AdminServiceGrpc.getListTopicsMethod(), request)).getTopicsList().stream()
+                .map(topic -> AdminResponses.topic(topic, List.of()))
+                .sorted(Comparator.comparing(TopicDescription::name))
+                .toList();
+    }
+
+    @Override
+    public TopicDescription describeTopic(String name) {
+        DescribeTopicRequest request =
+                DescribeTopicRequest.newBuilder().setName(name).build();
+        var response = Futures.await(calls.read(AdminServiceGrpc.getDescribeTopicMethod(), request));
+        return AdminResponses.topic(response.getTopic(), response.getPartitionsList());
+    }
+
+    @Override
+    public void transferLeader(String topic, int partition, int broker) {
+        TransferLeaderRequest request = TransferLeaderRequest.newBuilder()
+                .setTopic(topic)
+                .setPartition(partition)
+                .setBrokerId(broker)
+                .build();
+        Futures.await(change(AdminServiceGrpc.getTransferLeaderMethod(), request));
+        calls.metadata().forget(topic);
+    }
+
+    @Override
+    public LeaderPlan rebalanceLeaders(boolean dryRun) {
+        RebalanceLeadersRequest request =
+                RebalanceLeadersRequest.newBuilder().setDryRun(dryRun).build();
+        return AdminResponses.leaderPlan(Futures.await(change(AdminServiceGrpc.getRebalanceLeadersMethod(), request)));
+    }
+
+    @Override
+    public ReplicaPlan rebalanceReplicas(boolean dryRun) {
+        return rebalanceReplicas(
+                RebalanceReplicasRequest.newBuilder().setDryRun(dryRun).build());
+    }
+
+    @Override
+    public void stopRebalancingReplicas() {
+        rebalanceReplicas(RebalanceReplicasRequest.newBuilder().setStop(true).build());
+    }
+
+    private ReplicaPlan rebalanceReplicas(RebalanceReplicasRequest request) {
+        return AdminResponses.replicaPlan(Futures.await(change(AdminServiceGrpc.getRebalanceReplicasMethod(), request)));
+    }
+
+    @Override
+    public ClusterDescription describeCluster() {
+        return AdminResponses.cluster(Futures.await(
+                calls.read(ClusterServiceGrpc.getGetMetadataMethod(), GetMetadataRequest.getDefaultInstance())));
+    }
+
+    @Override
+    public SortedMap<Integer, BrokerHealth> askHealth(Collection<ClusterDescription.BrokerDescription> brokers) {
+        SortedMap<Integer, BrokerHealth> healthByBroker = new ConcurrentSkipListMap<>();
+        List<CompletableFuture<?>> requests = new ArrayList<>();
+        for (ClusterDescription.BrokerDescription broker : brokers) {
+            requests.add(calls.once(
+                            broker.client(),
+                            ClusterServiceGrpc.getGetHealthMethod(),
+                            GetHealthRequest.getDefaultInstance(),
+                            HEALTH_TIMEOUT)
+                    .thenApply(AdminResponses::health)
+                    .handle((health, thrown) -> thrown == null ? healthByBroker.put(broker.id(), health) : null));
+        }
+        Futures.await(CompletableFuture.allOf(requests.toArray(CompletableFuture[]::new)));
+        return healthByBroker;
+    }
+
+    @Override
+    public List<BrokerListing> listBrokers() {
+        return Futures.await(
+                        calls.read(AdminServiceGrpc.getListBrokersMethod(), ListBrokersRequest.getDefaultInstance()))
+                .getBrokersList()
+                .stream()
+                .map(AdminResponses::brokerListing)
+                .toList();
+    }
+
+    @Override
+    public MovePlan drainBroker(int broker, boolean dryRun) {
+        DrainBrokerRequest request = DrainBrokerRequest.newBuilder()
+                .setBrokerId(broker)
+                .setDryRun(dryRun)
+                .build();
+        return AdminResponses.reassignmentPlan(Futures.await(change(AdminServiceGrpc.getDrainBrokerMethod(), request, true)));
+    }
+
+    @Override
+    public void undrainBroker(int broker) {
+        UndrainBrokerRequest request =
+                UndrainBrokerRequest.newBuilder().setBrokerId(broker).build();
+        Futures.await(change(AdminServiceGrpc.getUndrainBrokerMethod(), request, true));
+    }
+
+    @Override
+    public void unregisterBroker(int broker) {
+        UnregisterBrokerRequest request =
+                UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
+        Futures.await(change(AdminServiceGrpc.getUnregisterBrokerMethod(), request));
+    }
+
+    @Override
+    public QuorumDescription listVoters() {
+        return AdminResponses.quorum(Futures.await(
+                calls.read(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance())));
+    }
+
+    @Override
+    public List<Integer> addVoter(int brokerId) {
+        return changeVoter(AdminServiceGrpc.getAddVoterMethod(), brokerId);
+    }
+
+    @Override
+    public List<Integer> removeVoter(int brokerId) {
+        return changeVoter(AdminServiceGrpc.getRemoveVoterMethod(), brokerId);
+    }
+
+    private List<Integer> changeVoter(MethodDescriptor<ChangeVoterRequest, ChangeVoterResponse> method, int brokerId) {
+        ChangeVoterRequest request =
+                ChangeVoterRequest.newBuilder().setBrokerId(brokerId).build();
+        return List.copyOf(Futures.await(change(method, request, true)).getTargetVotersList());
+    }
+
+    @Override
+    public boolean alterBrokerConfig(OptionalInt broker, Map<String, String> settings, List<String> reset) {
+        AlterBrokerConfigRequest.Builder request =
+                AlterBrokerConfigRequest.newBuilder().putAllSettings(settings).addAllResetSettings(reset);
+        broker.ifPresent(request::setBrokerId);
+        return Futures.await(change(AdminServiceGrpc.getAlterBrokerConfigMethod(), request.build()))
+                .getChanged();
+    }
+
+    @Override
+    public BrokerConfig describeBrokerConfig(OptionalInt broker) {
+        DescribeBrokerConfigRequest request = DescribeBrokerConfigRequest.getDefaultInstance();
+        if (broker.isEmpty()) {
+            return AdminResponses.brokerConfig(
+                    Futures.await(calls.read(AdminServiceGrpc.getDescribeBrokerConfigMethod(), request)));
+        }
+        HostPort address = describeCluster().brokers().stream()
+                .filter(candidate -> candidate.id() == broker.getAsInt())
+                .map(ClusterDescription.BrokerDescription::client)
+                .findFirst()
+                .orElseThrow(() -> new MillraceException(
+                        FailureReason.UNKNOWN_BROKER,
+                        "Broker " + broker.getAsInt() + " is not registered in the cluster",
+                        Map.of("broker", "" + broker.getAsInt())));
+        return AdminResponses.brokerConfig(Futures.await(calls.once(
+                address, AdminServiceGrpc.getDescribeBrokerConfigMethod(), request, settings.attemptTimeout())));
+    }
+
+    @Override
+    public MovePlan reassignPartitions(
+            Map<TopicPartition, List<Integer>> destinations, boolean dryRun, boolean replace) {
+        ReassignPartitionsRequest.Builder request =
+                ReassignPartitionsRequest.newBuilder().setDryRun(dryRun).setReplace(replace);
+        destinations.forEach((partition, brokers) -> request.addPartitions(PartitionDestination.newBuilder()
+                .setTopic(partition.topic())
+                .setPartition(partition.partition())
+                .addAllBrokers(brokers)));
+        return AdminResponses.reassignmentPlan(Futures.await(change(AdminServiceGrpc.getReassignPartitionsMethod(), request.build())));
+    }
+
+    @Override
+    public MovePlan setReplicationFactor(String topic, int replicationFactor, boolean dryRun, boolean replace) {
+        ReassignPartitionsRequest request = ReassignPartitionsRequest.newBuilder()
+                .setTopic(TopicReplication.newBuilder().setTopic(topic).setReplicationFactor(replicationFactor))
+                .setDryRun(dryRun)
+                .setReplace(replace)
+                .build();
+        return AdminResponses.reassignmentPlan(Futures.await(change(AdminServiceGrpc.getReassignPartitionsMethod(), request)));
+    }
+
+    @Override
+    public List<PartitionReassignment> listReassignments() {
+        return Futures.await(calls.read(
+                        AdminServiceGrpc.getListReassignmentsMethod(), ListReassignmentsRequest.getDefaultInstance()))
+                .getReassignmentsList()
+                .stream()
+                .map(AdminResponses::reassignment)
+                .toList();
+    }
+
+    @Override
+    public List<GroupListing> listGroups() {
+        return Futures.await(calls.read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance()))
+                .getGroupsList()
+                .stream()
+                .map(group ->
+                        new GroupListing(group.getGroup(), AdminResponses.stateName(group.getState()), group.getMembers()))
+                .toList();
+    }
+
+    @Override
+    public GroupDescription describeGroup(String group) {
+        DescribeGroupRequest request =
+                DescribeGroupRequest.newBuilder().setGroup(group).build();
+        return AdminResponses.group(Futures.await(calls.read(GroupServiceGrpc.getDescribeGroupMethod(), request)));
+    }
+
+    @Override
+    public void deleteGroup(String group) {
+        DeleteGroupRequest request =
+                DeleteGroupRequest.newBuilder().setGroup(group).build();
+        Futures.await(change(GroupServiceGrpc.getDeleteGroupMethod(), request));
+    }
+
+    @Override
+    public List<OffsetReset> resetOffsets(
+            String group, List<String> topics, OffsetReset.Target target, boolean dryRun) {
+        ResetOffsetsRequest.Builder request =
+                ResetOffsetsRequest.newBuilder().setGroup(group).setDryRun(dryRun);
+        topics.forEach(
+                topic -> request.addPartitions(TopicPartitions.newBuilder().setTopic(topic)));
+        if (target instanceof OffsetReset.Target.Offset offset) {
+            request.setOffset(offset.offset());
+        } else if (target instanceof OffsetReset.Target.Time time) {
+            request.setTimestampMillis(time.time().toEpochMilli());
+        } else if (target == OffsetReset.Target.End.LATEST) {
+            request.setLatest(true);
+        } else {
+            request.setEarliest(true);
+        }
+        return Futures.await(change(GroupServiceGrpc.getResetOffsetsMethod(), request.build()))
+                .getOffsetsList()
+                .stream()
+                .map(reset -> new OffsetReset(
+                        new TopicPartition(reset.getTopic(), reset.getPartition()),
+                        reset.hasBefore() ? OptionalLong.of(reset.getBefore()) : OptionalLong.empty(),
+                        reset.getAfter()))
+                .toList();
+    }
+
+    /** Half of the timeout, so that the response arrives in time even if leaders are still missing. */
+    private Duration leaderWait() {
+        return settings.timeout().dividedBy(2);
+    }
+
+    private static int millis(Duration wait) {
+        return (int) Math.min(Integer.MAX_VALUE, Durations.bounded(wait).toMillis());
+    }
+
+    private static List<PartitionReplicas> assignment(List<List<Integer>> partitions) {
+        return partitions.stream()
+                .map(brokers ->
+                        PartitionReplicas.newBuilder().addAllBrokers(brokers).build())
+                .toList();
+    }
+
+    private <Q, S> CompletableFuture<S> change(MethodDescriptor<Q, S> method, Q request) {
+        return change(method, request, false);
+    }
+
+    /**
+     * Sends a change. One attempt may use the whole timeout, because the controller waits for leaders.
+     *
+     * @param repeatable whether the request is idempotent, and may be retried after an unknown outcome
+     */
+    private <Q, S> CompletableFuture<S> change(MethodDescriptor<Q, S> method, Q request, boolean repeatable) {
+        return calls.call(new Calls.Request<>(
+                        method, request, Calls.Route.AnyBroker.ANY, repeatable, settings.timeout(), settings.timeout()))
+                .thenApply(Reply::message);
+    }
+}

@@ -1,0 +1,484 @@
+package io.millrace.client.internal.consumer;
+
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.CommitCallback;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.GroupSettings;
+import io.millrace.client.consumer.OffsetAndMetadata;
+import io.millrace.client.consumer.OffsetRange;
+import io.millrace.client.consumer.RebalanceListener;
+import io.millrace.client.consumer.RecordHandler;
+import io.millrace.client.consumer.WorkerSettings;
+import io.millrace.client.internal.network.Calls;
+import io.millrace.client.internal.network.ClientErrors;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.util.Durations;
+import io.millrace.client.internal.util.Timers;
+import io.millrace.protocol.TopicPartition;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.random.RandomGenerator;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The implementation of {@link Consumer}. It contains the poll loop, the commit methods and the life cycle.
+ * {@link AssignedPartitions} holds the partitions, {@link WorkerDispatcher} runs {@code forEach}, and
+ * {@link GroupReading} applies the decisions of the consumer group.
+ *
+ * <p>Locks are taken in this order: {@link #pollLock}; this object's monitor, which orders changes of the assignment or
+ * subscription; the monitor of {@link #handled}.
+ */
+public final class DefaultConsumer implements Consumer {
+    /** The longest time that a waiting poll goes without reporting to the group that the application is alive. */
+    private static final long LIVENESS_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final ConsumerSettings settings;
+    private final ClientSettings clientSettings;
+    private final Calls calls;
+    private final Timers timers;
+    private final RandomGenerator random;
+    private final java.util.function.Consumer<DefaultConsumer> onClose;
+    private final Signal signal = new Signal();
+    private final HandledOffsets handled = new HandledOffsets();
+    private final AssignedPartitions assigned;
+    private final @Nullable GroupReading group;
+    private final WorkerDispatcher dispatcher;
+
+    /** Held by the thread that polls, dispatches, unsubscribes or closes. */
+    private final ReentrantLock pollLock = new ReentrantLock();
+
+    /** The result of the last poll, until the application polls again. Guarded by {@link #pollLock}. */
+    private @Nullable PolledRecords lastPolled;
+
+    private volatile boolean closed;
+
+    /** Null until the application first asks for records. */
+    private volatile @Nullable Long firstPollNanos;
+
+    /**
+     * Creates a consumer without partitions.
+     *
+     * @param onClose called when the consumer is closed
+     */
+    public DefaultConsumer(
+            ConsumerSettings settings,
+            ClientSettings clientSettings,
+            Calls calls,
+            Timers timers,
+            RandomGenerator random,
+            java.util.function.Consumer<DefaultConsumer> onClose) {
+        this.settings = settings;
+        this.clientSettings = clientSettings;
+        this.calls = calls;
+        this.timers = timers;
+        this.random = random;
+        this.onClose = onClose;
+        this.assigned = new AssignedPartitions(handled, this::onSeek);
+        GroupSettings groupSettings = settings.group();
+        this.group = groupSettings == null
+                ? null
+                : new GroupReading(
+                        new GroupMember(groupSettings, clientSettings, calls, timers, random, signal::raise),
+                        settings.reset(),
+                        handled,
+                        timers,
+                        new GroupAssignmentTarget());
+        this.dispatcher = new WorkerDispatcher(assigned, handled, signal, group);
+    }
+
+    @Override
+    public List<TopicPartition> partitionsOf(String topic) {
+        int count = Futures.await(calls.metadata().recent(topic)).leaders().size();
+        List<TopicPartition> partitions = new ArrayList<>(count);
+        for (int number = 0; number < count; number++) {
+            partitions.add(new TopicPartition(topic, number));
+        }
+        return partitions;
+    }
+
+    @Override
+    public synchronized void assign(Collection<TopicPartition> partitions) {
+        checkOpen();
+        if (group != null && group.isSubscribed()) {
+            throw new IllegalStateException("Cannot assign partitions to a subscribed consumer. Call unsubscribe() first");
+        }
+        Set<TopicPartition> requested = new LinkedHashSet<>(partitions);
+        Set<TopicPartition> dropped = new HashSet<>(assigned.snapshot());
+        dropped.removeAll(requested);
+        if (group == null) {
+            dropped.forEach(assigned::remove);
+        } else {
+            group.drop(dropped);
+        }
+        for (TopicPartition partition : requested) {
+            assigned.addIfAbsent(partition, added -> newFeed(added, StartPosition.of(settings.reset()), false));
+        }
+        signal.raise();
+    }
+
+    @Override
+    public void subscribe(Collection<String> topics, RebalanceListener listener) {
+        subscribe(TopicSubscription.of(topics, listener));
+    }
+
+    @Override
+    public void subscribe(Pattern pattern, RebalanceListener listener) {
+        subscribe(TopicSubscription.of(pattern, listener));
+    }
+
+    private void subscribe(TopicSubscription subscription) {
+        GroupReading coordinator = requireGroup();
+        synchronized (this) {
+            checkOpen();
+            if (!coordinator.isSubscribed() && assigned.size() > 0) {
+                throw new IllegalStateException(
+                        "Cannot subscribe while partitions are assigned manually. Call assign(List.of()) first");
+            }
+            coordinator.subscribe(subscription);
+        }
+    }
+
+    @Override
+    public void unsubscribe() {
+        acquirePollLock();
+        try {
+            leaveGroup();
+        } finally {
+            pollLock.unlock();
+        }
+    }
+
+    @Override
+    public Optional<String> memberId() {
+        return Optional.ofNullable(group).map(GroupReading::memberId).filter(id -> !id.isEmpty());
+    }
+
+    @Override
+    public Set<TopicPartition> assignment() {
+        return assigned.snapshot();
+    }
+
+    @Override
+    public void seek(TopicPartition partition, long offset) {
+        if (offset < 0) {
+            throw new IllegalArgumentException("The offset is " + offset + ", but must not be negative");
+        }
+        assigned.seek(assigned.get(partition), new StartPosition.At(offset));
+    }
+
+    @Override
+    public void seekToBeginning(TopicPartition... partitions) {
+        seekAll(partitions, new StartPosition.Earliest());
+    }
+
+    @Override
+    public void seekToEnd(TopicPartition... partitions) {
+        seekAll(partitions, new StartPosition.Latest());
+    }
+
+    @Override
+    public void seekToTimestamp(long timestampMillis, TopicPartition... partitions) {
+        seekAll(partitions, new StartPosition.AtTime(timestampMillis));
+    }
+
+    private void seekAll(TopicPartition[] partitions, StartPosition position) {
+        Collection<TopicPartition> selected = partitions.length == 0 ? assignment() : List.of(partitions);
+        assigned.getAll(selected).forEach(feed -> assigned.seek(feed, position));
+    }
+
+    private void onSeek(TopicPartition partition) {
+        if (group != null) {
+            group.sought(partition);
+        }
+    }
+
+    @Override
+    public void pause(Collection<TopicPartition> partitions) {
+        assigned.getAll(partitions).forEach(PartitionFeed::pause);
+    }
+
+    @Override
+    public void resume(Collection<TopicPartition> partitions) {
+        assigned.getAll(partitions).forEach(PartitionFeed::resume);
+    }
+
+    @Override
+    public Set<TopicPartition> paused() {
+        return assigned.paused();
+    }
+
+    @Override
+    public OptionalLong position(TopicPartition partition) {
+        return assigned.get(partition).position();
+    }
+
+    @Override
+    public Optional<OffsetRange> available(TopicPartition partition) {
+        return Optional.ofNullable(assigned.get(partition).available());
+    }
+
+    @Override
+    public OptionalLong lag(TopicPartition partition) {
+        PartitionFeed feed = assigned.get(partition);
+        OptionalLong position = feed.position();
+        OffsetRange range = feed.available();
+        return range == null || position.isEmpty()
+                ? OptionalLong.empty()
+                : OptionalLong.of(Math.max(0, range.latest() - position.getAsLong()));
+    }
+
+    @Override
+    public List<ConsumerRecord> poll(Duration timeout) {
+        long deadlineNanos = System.nanoTime() + Durations.bounded(timeout).toNanos();
+        acquirePollLock();
+        try {
+            markLastPollProcessed();
+            while (true) {
+                long seen = signal.count(); // Read first, because close() sets its flag and then raises the signal.
+                checkOpen();
+                if (group != null) {
+                    group.polled(); // A poll that waits for hours still counts as polling.
+                    group.takeUp();
+                }
+                assigned.throwNewFailure();
+                // While suspended, the coordinator may have expired this member and reassigned its partitions.
+                boolean suspended = group != null && group.isSuspended();
+                List<ConsumerRecord> records = suspended ? List.of() : assigned.take(settings.pollRecordsMax());
+                if (!records.isEmpty()) {
+                    lastPolled = new PolledRecords(records);
+                    return lastPolled;
+                }
+                throwFailure();
+                // Wake up regularly to report liveness, even if no heartbeat response raises the signal.
+                long now = System.nanoTime();
+                boolean raised = signal.await(seen, now + Math.min(deadlineNanos - now, LIVENESS_INTERVAL_NANOS));
+                if (signal.takeWakeup() || (!raised && deadlineNanos - System.nanoTime() <= 0)) {
+                    return List.of();
+                }
+            }
+        } finally {
+            pollLock.unlock();
+        }
+    }
+
+    @Override
+    public void forEach(WorkerSettings workers, RecordHandler handler) {
+        acquirePollLock();
+        try {
+            dispatcher.run(workers, handler, this::markLastPollProcessed, () -> closed, this::throwFailure);
+        } finally {
+            pollLock.unlock();
+        }
+    }
+
+    @Override
+    public void wakeup() {
+        signal.wakeup();
+    }
+
+    private void acquirePollLock() {
+        if (!pollLock.tryLock()) {
+            throw new IllegalStateException("Another thread is already polling this consumer");
+        }
+        if (firstPollNanos == null) {
+            firstPollNanos = timers.nanoTime();
+        }
+    }
+
+    /** An application that asks for more records has finished with the previous ones. */
+    private void markLastPollProcessed() {
+        lastPolled = null;
+        assigned.markDeliveredAsProcessed();
+    }
+
+    /** Throws the permanent error of the connection, the group or a partition, if there is one. */
+    private void throwFailure() {
+        Long sinceNanos = firstPollNanos;
+        if (sinceNanos != null) {
+            calls.checkThatThereIsACluster(sinceNanos);
+        }
+        MillraceException groupFailure = group == null ? null : group.failure();
+        if (group != null && groupFailure != null) {
+            group.failureTold();
+            throw ClientErrors.withCallerStack(groupFailure);
+        }
+        assigned.throwFailure();
+    }
+
+    @Override
+    public void commitSync() {
+        CompletableFuture<Boolean> committed;
+        synchronized (handled) {
+            committed = requireGroup().commit(progress());
+        }
+        Futures.await(committed);
+    }
+
+    @Override
+    public void commitSync(Map<TopicPartition, OffsetAndMetadata> offsets) {
+        Futures.await(requireGroup().commit(Map.copyOf(offsets)));
+    }
+
+    @Override
+    public void commitSync(ConsumerRecord record) {
+        boolean calledByHandler = dispatcher.isWorkerThread();
+        CompletableFuture<Boolean> committed;
+        synchronized (handled) {
+            if (calledByHandler && !handled.isAwaited(record)) {
+                return; // The partition was repositioned or removed after this record was dispatched.
+            }
+            committed =
+                    requireGroup().commit(Map.of(record.partition(), new OffsetAndMetadata(handled.through(record))));
+        }
+        Futures.await(committed);
+    }
+
+    @Override
+    public void commitAsync(CommitCallback callback) {
+        synchronized (handled) {
+            commitAsync(progress(), callback);
+        }
+    }
+
+    @Override
+    public void commitAsync(Map<TopicPartition, OffsetAndMetadata> offsets, CommitCallback callback) {
+        Map<TopicPartition, OffsetAndMetadata> copy = Map.copyOf(offsets);
+        // Use another thread: later commits may wait for this completion, and the callback may wait for them.
+        var unused = requireGroup()
+                .commit(copy)
+                .whenCompleteAsync(
+                        (done, thrown) -> callback.completed(copy, thrown == null ? null : Futures.failure(thrown)),
+                        calls.executor());
+    }
+
+    @Override
+    public Map<TopicPartition, OffsetAndMetadata> committed(Collection<TopicPartition> partitions) {
+        return Futures.await(requireGroup().committed(partitions));
+    }
+
+    private Map<TopicPartition, OffsetAndMetadata> progress() {
+        if (!dispatcher.isRunning()) {
+            assigned.markDeliveredAsProcessed();
+        }
+        return HandledOffsets.withoutMetadata(handled.handled());
+    }
+
+    @Override
+    public void close() {
+        checkNotInHandler();
+        closed = true;
+        signal.raise();
+        pollLock.lock();
+        try {
+            leaveGroup();
+        } finally { // The rebalance listener may throw.
+            synchronized (this) {
+                assigned.snapshot().forEach(assigned::remove);
+            }
+            onClose.accept(this);
+            pollLock.unlock();
+        }
+    }
+
+    /**
+     * Prevents a deadlock: closing waits for the record handlers.
+     *
+     * @throws IllegalStateException if called from a record handler of this consumer
+     */
+    public void checkNotInHandler() {
+        if (dispatcher.isWorkerThread()) {
+            throw new IllegalStateException(
+                    "A record handler cannot close its own consumer, because that would deadlock. Call wakeup()");
+        }
+    }
+
+    /** Makes the final automatic commit and leaves the group. The caller holds {@link #pollLock}. */
+    private void leaveGroup() {
+        if (group == null) {
+            return;
+        }
+        PolledRecords last = lastPolled;
+        if (last != null && group.commitsByItself()) {
+            synchronized (handled) {
+                markLastPollProcessed();
+                last.firstUnhandled().forEach(handled::leftAt);
+            }
+        }
+        group.leave(assignment());
+    }
+
+    private GroupReading requireGroup() {
+        if (group == null) {
+            throw new IllegalStateException("This consumer has no group. Set one with ConsumerSettings.withGroup()");
+        }
+        return group;
+    }
+
+    private void checkOpen() {
+        if (closed) {
+            throw new MillraceException(FailureReason.CLOSED, "The consumer is closed", Map.of());
+        }
+    }
+
+    private PartitionFeed newFeed(TopicPartition partition, StartPosition start, boolean assignedByGroup) {
+        return new PartitionFeed(
+                start,
+                settings,
+                new DefaultPartitionReader(partition, clientSettings, calls),
+                clientSettings.retryPolicy(),
+                timers,
+                random,
+                new PartitionFeed.Owner() {
+                    @Override
+                    public void changed() {
+                        signal.raise();
+                    }
+
+                    @Override
+                    public void wentBackFrom(long offset) {
+                        if (group != null) {
+                            group.wentBackFrom(partition, offset);
+                        }
+                    }
+
+                    @Override
+                    public boolean isAssignedByGroup() {
+                        return assignedByGroup;
+                    }
+
+                    @Override
+                    public int partitions() {
+                        return assigned.size();
+                    }
+                });
+    }
+
+    /** Starts and stops partitions as the group assigns and revokes them. */
+    private final class GroupAssignmentTarget implements GroupReading.Partitions {
+        @Override
+        public void begin(TopicPartition partition, StartPosition start) {
+            assigned.put(newFeed(partition, start, true));
+        }
+
+        @Override
+        public void end(TopicPartition partition) {
+            assigned.remove(partition);
+        }
+    }
+}

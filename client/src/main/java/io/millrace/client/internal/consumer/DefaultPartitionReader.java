@@ -1,0 +1,122 @@
+package io.millrace.client.internal.consumer;
+
+import io.millrace.client.consumer.FetchOptions;
+import io.millrace.client.consumer.FetchedRecords;
+import io.millrace.client.consumer.OffsetRange;
+import io.millrace.client.consumer.PartitionReader;
+import io.millrace.client.internal.network.Calls;
+import io.millrace.client.internal.network.Calls.Reply;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.Connections;
+import io.millrace.protocol.TopicPartition;
+import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.record.StoredRecord;
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.GetOffsetsRequest;
+import io.millrace.protocol.v1.GetOffsetsResponse;
+import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.ReadFrom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+
+/** The implementation of {@link PartitionReader}. The consumer also fetches through it. Thread-safe. */
+public final class DefaultPartitionReader implements PartitionReader {
+    private final TopicPartition partition;
+    private final ClientSettings settings;
+    private final Calls calls;
+
+    public DefaultPartitionReader(TopicPartition partition, ClientSettings settings, Calls calls) {
+        this.partition = partition;
+        this.settings = settings;
+        this.calls = calls;
+    }
+
+    @Override
+    public TopicPartition partition() {
+        return partition;
+    }
+
+    @Override
+    public CompletableFuture<OffsetRange> offsets() {
+        return listOffsets(OptionalLong.empty())
+                .thenApply(response -> new OffsetRange(response.getEarliest(), response.getLatest()));
+    }
+
+    @Override
+    public CompletableFuture<OptionalLong> offsetAt(long timestampMillis) {
+        return listOffsets(OptionalLong.of(timestampMillis))
+                .thenApply(response -> response.hasOffsetAtTimestamp()
+                        ? OptionalLong.of(response.getOffsetAtTimestamp())
+                        : OptionalLong.empty());
+    }
+
+    CompletableFuture<GetOffsetsResponse> listOffsets(OptionalLong timestampMillis) {
+        GetOffsetsRequest.Builder request =
+                GetOffsetsRequest.newBuilder().setTopic(partition.topic()).setPartition(partition.partition());
+        timestampMillis.ifPresent(request::setTimestampMillis);
+        return call(
+                (connections, address, message, limit) ->
+                        connections.call(address, MessageServiceGrpc.getGetOffsetsMethod(), message, limit),
+                request.build(),
+                leader(),
+                Duration.ZERO);
+    }
+
+    @Override
+    public CompletableFuture<FetchedRecords> fetch(long offset, FetchOptions options) {
+        return fetchEncoded(offset, options)
+                .whenCompleteAsync((response, failure) -> {}, calls.executor()) // Leave the I/O thread.
+                .thenApply(response -> decode(offset, response));
+    }
+
+    /** Fetches undecoded batches. The future may complete on an I/O thread, so dependent stages must be quick. */
+    CompletableFuture<FetchResponse> fetchEncoded(long offset, FetchOptions options) {
+        FetchRequest request = FetchRequest.newBuilder()
+                .setTopic(partition.topic())
+                .setPartition(partition.partition())
+                .setOffset(offset)
+                .setMaxBytes(options.bytesMax())
+                .setMinBytes(options.bytesMin())
+                .setMaxWaitMillis((int) options.waitMax().toMillis())
+                .setFormat(FetchRequest.Format.RECORD_BATCHES)
+                .setReadFrom(options.anyReplica() ? ReadFrom.ANY_REPLICA : ReadFrom.LEADER)
+                .setLinearizable(options.linearizable())
+                .build();
+        Calls.Route route =
+                options.anyReplica() ? new Calls.Route.Replica(partition.topic(), partition.partition()) : leader();
+        return call(Connections::fetch, request, route, options.waitMax());
+    }
+
+    private Calls.Route leader() {
+        return new Calls.Route.Leader(partition.topic(), partition.partition());
+    }
+
+    private <Q, S> CompletableFuture<S> call(
+            Calls.Exchange<Q, S> exchange, Q request, Calls.Route route, Duration serverWait) {
+        // Load the metadata first, so that even the first request goes to the right broker.
+        return calls.metadata()
+                .topic(partition.topic())
+                .thenCompose(topic -> calls.call(new Calls.Request<>(
+                        exchange,
+                        request,
+                        route,
+                        true,
+                        settings.attemptTimeout().plus(serverWait),
+                        settings.timeout().plus(serverWait))))
+                .thenApply(Reply::message);
+    }
+
+    private FetchedRecords decode(long offset, FetchResponse response) {
+        FetchedBatches batches = new FetchedBatches(partition, offset, response.getRecordBatches());
+        List<StoredRecord> records = new ArrayList<>();
+        for (RecordCursor record = batches.next(); record != null; record = batches.next()) {
+            records.add(record.toRecord());
+        }
+        return new FetchedRecords(
+                records, batches.endOffset(), new OffsetRange(response.getLogStartOffset(), response.getHighWatermark()));
+    }
+}

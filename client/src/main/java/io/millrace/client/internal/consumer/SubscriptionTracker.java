@@ -1,0 +1,89 @@
+package io.millrace.client.internal.consumer;
+
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A group member's subscription, and how much of it the coordinator knows. If the coordinator rejects a change, the
+ * last accepted subscription is restored. Guarded by the monitor of {@link GroupMember}.
+ */
+final class SubscriptionTracker {
+    private @Nullable TopicSubscription current;
+
+    /** The last subscription that the coordinator accepted, or null. */
+    private @Nullable TopicSubscription accepted;
+
+    /** The sequence number of the heartbeat that carried {@link #accepted}. */
+    private long acceptedSequence;
+
+    /** The error for a rejected change, until it is reported to the application. */
+    private @Nullable MillraceException rejection;
+
+    private boolean needsSending;
+
+    /** Returns null if the member is not subscribed. */
+    @Nullable TopicSubscription current() {
+        return current;
+    }
+
+    void change(TopicSubscription subscription) {
+        current = subscription;
+        needsSending = true;
+        rejection = null;
+    }
+
+    void clear() {
+        current = null;
+        accepted = null;
+        rejection = null;
+    }
+
+    /** Makes the next heartbeat carry the subscription. */
+    void resend() {
+        needsSending = true;
+    }
+
+    /** Returns whether a heartbeat in the given member epoch must carry the subscription, and records it as sent. */
+    boolean includeInHeartbeat(long memberEpoch) {
+        boolean joining = memberEpoch == 0;
+        boolean include = joining || needsSending;
+        // Send it once more after joining. Of the heartbeats before the first response, the coordinator may apply only
+        // the first.
+        needsSending = joining;
+        return include;
+    }
+
+    void onAccepted(TopicSubscription sent, long heartbeatSequence) {
+        if (heartbeatSequence > acceptedSequence) {
+            accepted = sent;
+            acceptedSequence = heartbeatSequence;
+        }
+    }
+
+    /**
+     * Handles a heartbeat error if it rejects a change from a previously accepted subscription.
+     *
+     * @param sent the subscription that was current when the heartbeat was sent
+     * @return whether the error was handled, so that the member can continue
+     */
+    boolean handleRejection(TopicSubscription sent, MillraceException error) {
+        boolean invalid =
+                error.reason() == FailureReason.INVALID_REQUEST || error.reason() == FailureReason.INVALID_TOPIC_NAME;
+        if (!invalid || accepted == null || sent.equals(accepted)) {
+            return false;
+        }
+        if (sent.equals(current)) {
+            current = accepted;
+            rejection = error;
+        }
+        return true;
+    }
+
+    /** Returns the error for a rejected change once, and otherwise null. */
+    @Nullable MillraceException takeRejection() {
+        MillraceException error = rejection;
+        rejection = null;
+        return error;
+    }
+}

@@ -1,0 +1,151 @@
+package io.millrace.client.internal.consumer;
+
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.RecordHandler;
+import io.millrace.client.consumer.WorkerSettings;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The loop behind {@code Consumer.forEach}. It runs on the calling thread, applies the group's decisions, and passes
+ * prefetched records to {@link RecordWorkers}.
+ */
+final class WorkerDispatcher {
+    /** The longest wait between two iterations. No signal is raised when the member leaves the group by itself. */
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** The most records of one partition that are dispatched before the next partition is served. */
+    private static final int RECORDS_PER_ROUND_MAX = 1_000;
+
+    private final AssignedPartitions partitions;
+    private final HandledOffsets handled;
+    private final Signal signal;
+    private final @Nullable GroupReading group;
+
+    /** Null unless {@link #run} is in progress. */
+    private volatile @Nullable RecordWorkers activeWorkers;
+
+    WorkerDispatcher(AssignedPartitions partitions, HandledOffsets handled, Signal signal, @Nullable GroupReading group) {
+        this.partitions = partitions;
+        this.handled = handled;
+        this.signal = signal;
+        this.group = group;
+    }
+
+    boolean isRunning() {
+        return activeWorkers != null;
+    }
+
+    boolean isWorkerThread() {
+        RecordWorkers workers = activeWorkers;
+        return workers != null && workers.isOne(Thread.currentThread());
+    }
+
+    /**
+     * Dispatches until the consumer is woken up or closed, or an error occurs. Then waits for the workers, and rewinds
+     * the partitions to the records that were not processed.
+     *
+     * @param beforeStart runs when the workers exist, before the first record is dispatched
+     * @param throwFailure throws the consumer's permanent error, if any; called when there is nothing to dispatch
+     */
+    void run(
+            WorkerSettings settings,
+            RecordHandler handler,
+            Runnable beforeStart,
+            BooleanSupplier isClosed,
+            Runnable throwFailure) {
+        try (RecordWorkers workers =
+                new RecordWorkers(settings, handler, new OwnershipCheck(), this::onProcessed, signal::raise)) {
+            beforeStart.run();
+            activeWorkers = workers;
+            dispatch(workers, isClosed, throwFailure);
+        } finally {
+            partitions.rewindUnprocessed();
+            activeWorkers = null;
+        }
+    }
+
+    private void dispatch(RecordWorkers workers, BooleanSupplier isClosed, Runnable throwFailure) {
+        long lastProcessedCount = -1;
+        for (long seen = signal.count(); !isClosed.getAsBoolean(); seen = signal.count()) {
+            if (group != null) {
+                // Stuck workers count as an application that does not poll.
+                if (!workers.isHandling() || handled.doneCount() != lastProcessedCount) {
+                    lastProcessedCount = handled.doneCount();
+                    group.polled();
+                }
+                group.takeUp();
+            }
+            boolean dispatchedAny = !isDeliverySuspended() && dispatchRound(workers);
+            RecordWorkers.Failed failed = workers.failure();
+            if (failed != null) {
+                throw handlerFailed(failed.record(), failed.thrown());
+            }
+            if (!dispatchedAny) {
+                throwFailure.run();
+                long waitNanos =
+                        group == null ? CHECK_INTERVAL_NANOS : Math.min(group.commitNanos(), CHECK_INTERVAL_NANOS);
+                signal.await(seen, System.nanoTime() + waitNanos);
+            }
+            if (signal.takeWakeup()) {
+                return;
+            }
+        }
+    }
+
+    /** Returns whether any record was dispatched. */
+    private boolean dispatchRound(RecordWorkers workers) {
+        boolean dispatchedAny = false;
+        for (PartitionFeed feed : partitions.nextRound()) {
+            for (int i = 0; i < RECORDS_PER_ROUND_MAX && partitions.offerNext(feed, workers); i++) {
+                dispatchedAny = true;
+            }
+        }
+        return dispatchedAny;
+    }
+
+    /** Returns whether the coordinator may have expired this member and reassigned its partitions. */
+    private boolean isDeliverySuspended() {
+        return group != null && group.isSuspended();
+    }
+
+    private void onProcessed(ConsumerRecord record) {
+        if (handled.done(record)) {
+            signal.raise();
+        }
+    }
+
+    private static MillraceException handlerFailed(@Nullable ConsumerRecord record, Throwable thrown) {
+        Map<String, String> metadata = record == null
+                ? Map.of()
+                : Map.of(
+                        "topic", record.topic(),
+                        "partition", Integer.toString(record.partition().partition()),
+                        "offset", Long.toString(record.offset()));
+        String location = record == null ? "" : " at offset " + record.offset() + " of " + record.partition();
+        return new MillraceException(
+                FailureReason.INTERNAL_FAULT,
+                "The record handler failed" + location + ": " + thrown,
+                metadata,
+                true,
+                null,
+                thrown);
+    }
+
+    /** Lets a worker skip a queued record whose partition was lost or repositioned in the meantime. */
+    private final class OwnershipCheck implements RecordWorkers.Mandate {
+        @Override
+        public boolean isSuspended() {
+            return isDeliverySuspended();
+        }
+
+        @Override
+        public boolean holds(ConsumerRecord record) {
+            return handled.mayBegin(record);
+        }
+    }
+}

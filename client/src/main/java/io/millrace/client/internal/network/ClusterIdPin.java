@@ -1,0 +1,111 @@
+package io.millrace.client.internal.network;
+
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.ClientInterceptor;
+import io.grpc.ForwardingClientCall.SimpleForwardingClientCall;
+import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.ClusterIdHeader;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The client's side of {@link ClusterIdHeader}: pins the first cluster id that it sees, and sends it with every call.
+ * Thread-safe. A native connection is covered too, because it must present an identity obtained by a gRPC call.
+ */
+public final class ClusterIdPin implements ClientInterceptor {
+    private static final Metadata.Key<String> HEADER =
+            Metadata.Key.of(ClusterIdHeader.NAME, Metadata.ASCII_STRING_MARSHALLER);
+
+    /** Empty until a broker has responded. */
+    private final AtomicReference<String> pinned;
+
+    /** @param expected the cluster id to require from the start; empty accepts the first one */
+    public ClusterIdPin(String expected) {
+        this.pinned = new AtomicReference<>(expected);
+    }
+
+    @Override
+    public <Q, S> ClientCall<Q, S> interceptCall(MethodDescriptor<Q, S> method, CallOptions options, Channel next) {
+        return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
+            @Override
+            public void start(Listener<S> listener, Metadata headers) {
+                String id = Objects.requireNonNull(pinned.get());
+                if (id.isEmpty()) {
+                    super.start(new Learner<>(listener, delegate()), headers);
+                } else {
+                    headers.put(HEADER, id);
+                    super.start(listener, headers);
+                }
+            }
+        };
+    }
+
+    /**
+     * The listener of a call that started before an id was pinned. Two such calls can reach different clusters. The later
+     * response is then discarded, so that the client never learns another cluster's brokers.
+     */
+    private final class Learner<S> extends SimpleForwardingClientCallListener<S> {
+        private final ClientCall<?, S> call;
+        private @Nullable MillraceException mismatch;
+
+        Learner(ClientCall.Listener<S> listener, ClientCall<?, S> call) {
+            super(listener);
+            this.call = call;
+        }
+
+        @Override
+        public void onHeaders(Metadata headers) {
+            learn(headers);
+            if (mismatch == null) {
+                super.onHeaders(headers);
+            } else {
+                call.cancel("the broker belongs to another cluster", null);
+            }
+        }
+
+        @Override
+        public void onMessage(S message) {
+            if (mismatch == null) {
+                super.onMessage(message);
+            }
+        }
+
+        @Override
+        public void onClose(Status status, Metadata trailers) {
+            learn(trailers); // an error can come without headers
+            if (mismatch == null) {
+                super.onClose(status, trailers);
+            } else {
+                super.onClose(Status.FAILED_PRECONDITION.withCause(mismatch), new Metadata());
+            }
+        }
+
+        private void learn(Metadata metadata) {
+            String actual = metadata.get(HEADER);
+            if (actual == null) {
+                return;
+            }
+            pinned.updateAndGet(id -> "".equals(id) ? actual : id);
+            String expected = Objects.requireNonNull(pinned.get());
+            if (!expected.equals(actual)) {
+                // The other cluster may have applied the request, so the outcome is unknown.
+                mismatch = new MillraceException(
+                        FailureReason.INCONSISTENT_CLUSTER_ID,
+                        ClusterIdHeader.mismatch(expected, actual),
+                        Map.of("expected_cluster_id", expected, "cluster_id", actual),
+                        true,
+                        null,
+                        null);
+            }
+        }
+    }
+}

@@ -1,0 +1,147 @@
+package io.millrace.client.internal.network;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import io.grpc.stub.StreamObserver;
+import io.millrace.protocol.link.ChannelLoop;
+import io.millrace.protocol.link.FrameAssembler;
+import io.millrace.protocol.link.FrameTaker;
+import io.millrace.protocol.link.FrameWriter;
+import io.millrace.protocol.link.LinkChannel;
+import io.millrace.protocol.protobuf.ByteStrings;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.StandardSocketOptions;
+import java.nio.ByteBuffer;
+import java.nio.channels.SelectionKey;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/** A connection without HTTP/2, for one stream: see {@code MessageService.GetLink}. */
+final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
+    private final SocketChannel channel;
+    private final SelectionKey key;
+    private final FrameWriter writer;
+    private final FrameAssembler frames;
+    private final ByteBuffer incoming;
+    private final String identity;
+    private final String method;
+    private final Parser<A> parser;
+    private final StreamObserver<A> answers;
+    private final CompletableFuture<Wire<M>> established;
+    private boolean isWelcome;
+    private final AtomicBoolean ended = new AtomicBoolean();
+
+    /**
+     * Starts to connect. Must be called on the event loop thread.
+     *
+     * @param identity the expected identity of the broker
+     * @param method the RPC method that the messages belong to
+     * @param answers receives the responses and, if the connection was established, the end of the stream
+     * @param frameBytesMax the size limit of one response
+     * @param established completed with this connection when the broker accepts messages, or with the error. If it is
+     *     already complete by then, the connection is no longer needed and is closed
+     */
+    LinkWire(
+            ChannelLoop loop,
+            InetSocketAddress address,
+            String identity,
+            String method,
+            Parser<A> parser,
+            StreamObserver<A> answers,
+            int frameBytesMax,
+            CompletableFuture<Wire<M>> established)
+            throws IOException {
+        this.established = established;
+        this.identity = identity;
+        this.method = method;
+        this.parser = parser;
+        this.answers = answers;
+        this.incoming = loop.incoming();
+        this.frames = new FrameAssembler(FrameTaker.upTo(() -> frameBytesMax, this::onFrame));
+        this.channel = SocketChannel.open();
+        try {
+            channel.configureBlocking(false);
+            channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+            LinkChannel.keepAlive(channel);
+            channel.connect(address);
+            this.key = loop.register(channel, SelectionKey.OP_CONNECT, this);
+        } catch (IOException | RuntimeException e) {
+            LinkChannel.closeQuietly(channel);
+            throw e;
+        }
+        this.writer = new FrameWriter(channel, key, this);
+    }
+
+    @Override
+    public void onReady() throws IOException {
+        if (key.isConnectable()) {
+            channel.finishConnect();
+            key.interestOps(SelectionKey.OP_READ);
+            writer.send(List.of(StandardCharsets.UTF_8.encode(method)));
+        }
+        if (key.isValid() && key.isWritable()) {
+            writer.goOn();
+        }
+        if (key.isValid() && key.isReadable() && !frames.readFrom(channel, incoming)) {
+            close();
+        }
+    }
+
+    private void onFrame(ByteBuffer frame) {
+        if (!isWelcome) {
+            isWelcome = true;
+            if (!StandardCharsets.UTF_8.decode(frame).toString().equals(identity)) {
+                established.completeExceptionally(new IOException("another broker answers there"));
+            }
+            if (!established.complete(this)) {
+                close();
+            }
+            return;
+        }
+        try {
+            answers.onNext(ByteStrings.parseSharing(parser, frame));
+        } catch (InvalidProtocolBufferException e) {
+            throw new IllegalArgumentException("an answer that cannot be read", e);
+        }
+    }
+
+    @Override
+    public void add(M message) {
+        writer.add(ByteStrings.encode(message));
+    }
+
+    @Override
+    public void flush() {
+        writer.flush();
+    }
+
+    @Override
+    public boolean isSent() {
+        return true;
+    }
+
+    
+
+    @Override
+    public void cancel(String why) {
+        close();
+    }
+
+    /** For any thread. */
+    @Override
+    public void close() {
+        LinkChannel.closeQuietly(channel);
+        key.selector().wakeup();
+        if (!ended.getAndSet(true)) {
+            established.completeExceptionally(new IOException("the connection was closed at once"));
+            if (!established.isCompletedExceptionally()) {
+                answers.onCompleted();
+            }
+        }
+    }
+}

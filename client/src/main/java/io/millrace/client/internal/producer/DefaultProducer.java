@@ -1,0 +1,494 @@
+package io.millrace.client.internal.producer;
+
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.network.Calls;
+import io.millrace.client.internal.network.Calls.Reply;
+import io.millrace.client.internal.network.ClientSettings;
+import io.millrace.client.internal.network.ClusterView;
+import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.util.Durations;
+import io.millrace.client.internal.util.Timers;
+import io.millrace.client.producer.BatchMode;
+import io.millrace.client.producer.PartitionChooser;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.client.producer.ProducerStats;
+import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.SendCallback;
+import io.millrace.client.producer.SendResult;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.v1.ProduceResponse;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The implementation of {@link Producer}. It chooses a partition for each record, reserves buffer space and appends the
+ * record to that partition's {@link PartitionQueue}, which batches and sends it. Thread-safe.
+ */
+public final class DefaultProducer implements Producer {
+    private final ProducerSettings settings;
+    private final ClientSettings clientSettings;
+    private final Calls calls;
+    private final Timers timers;
+    private final RandomGenerator random;
+    private final ProducerBuffer buffer;
+    private final InterceptorChain interceptors;
+    private final ConcurrentMap<String, TopicQueues> topics = new ConcurrentHashMap<>();
+    private final Counters counters = new Counters();
+    private final ProducerIdentity identity;
+    private final Consumer<DefaultProducer> onClose;
+    private volatile boolean closed;
+    /** Whether pending records are failed instead of awaited. */
+    private volatile boolean abandoned;
+
+    /**
+     * Creates a producer.
+     *
+     * @param whenClosed called when the producer is closed and has no pending records
+     */
+    public DefaultProducer(
+            ProducerSettings settings,
+            ClientSettings clientSettings,
+            Calls calls,
+            Timers timers,
+            RandomGenerator random,
+            Consumer<DefaultProducer> onClose) {
+        this.settings = settings;
+        this.clientSettings = clientSettings;
+        this.calls = calls;
+        this.timers = timers;
+        this.random = random;
+        this.onClose = onClose;
+        this.identity = new ProducerIdentity(calls, clientSettings.attemptTimeout());
+        this.buffer = new ProducerBuffer(settings.bufferBytesMax(), settings.blockMax());
+        this.interceptors = new InterceptorChain(settings.hooks().interceptors());
+    }
+
+    @Override
+    public CompletableFuture<RecordPosition> send(ProducerRecord record) {
+        SendFuture completion = new SendFuture();
+        send(record, completion);
+        return completion;
+    }
+
+    @Override
+    public void send(ProducerRecord record, SendCallback callback) {
+        send(record, callback, null);
+    }
+
+    private void send(ProducerRecord record, SendCallback callback, @Nullable StagedRecords staged) {
+        ProducerRecord intercepted = interceptors.beforeSend(record);
+        SendCallback completion = interceptors.wrap(intercepted, callback);
+        try {
+            accept(intercepted, completion, staged);
+        } catch (MillraceException e) {
+            reject(completion, e);
+        } catch (InterruptedException e) {
+            reject(completion, ProducerErrors.interrupted(e));
+        }
+    }
+
+    /** Fails a record that was not accepted. Earlier records are still written. */
+    private void reject(SendCallback completion, MillraceException failure) {
+        if (settings.stopAtFailure()) {
+            closed = true;
+        }
+        SendCallbacks.complete(completion, null, failure);
+    }
+
+    @Override
+    public RecordPosition sendSync(ProducerRecord record) {
+        checkNotInCallback();
+        CompletableFuture<RecordPosition> completion = send(record);
+        return Futures.await(completion);
+    }
+
+    @Override
+    public CompletableFuture<List<SendResult>> sendBatch(List<ProducerRecord> records, BatchMode mode) {
+        List<SendFuture> completions =
+                switch (mode) {
+                    case ATOMIC -> sendAtomically(records);
+                    case PARTIAL -> sendEach(records);
+                };
+        List<CompletableFuture<SendResult>> results = completions.stream()
+                .map(completion -> completion.<SendResult>handle((position, thrown) -> thrown == null
+                        ? new SendResult.Written(position)
+                        : new SendResult.Failed(Futures.failure(thrown))))
+                .toList();
+        return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+                .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
+    }
+
+    private List<SendFuture> sendEach(List<ProducerRecord> records) {
+        List<SendFuture> completions = new ArrayList<>(records.size());
+        StagedRecords staged = new StagedRecords();
+        try {
+            for (ProducerRecord record : records) {
+                SendFuture completion = new SendFuture();
+                send(record, completion, staged);
+                completions.add(completion);
+            }
+        } finally {
+            staged.append();
+        }
+        return completions;
+    }
+
+    private List<SendFuture> sendAtomically(List<ProducerRecord> records) {
+        if (records.isEmpty()) {
+            return List.of();
+        }
+        List<SendFuture> completions = new ArrayList<>(records.size());
+        List<PartitionQueue.Taken> batch = new ArrayList<>(records.size());
+        long totalBytes = 0;
+        for (ProducerRecord record : records) {
+            ProducerRecord intercepted = interceptors.beforeSend(record);
+            SendFuture completion = new SendFuture();
+            completions.add(completion);
+            long bytes = PartitionQueue.bufferBytesOf(intercepted);
+            totalBytes += bytes; // If the cast below overflows, reserve() rejects this total.
+            batch.add(new PartitionQueue.Taken(
+                    intercepted, (int) bytes, interceptors.wrap(intercepted, completion)));
+        }
+        try {
+            if (closed) {
+                throw ProducerErrors.closed();
+            }
+            PartitionQueue queue = commonQueue(batch, totalBytes);
+            reserve("An atomic batch", totalBytes, null);
+            queue.appendAtomically(batch);
+        } catch (MillraceException e) {
+            batch.forEach(entry -> reject(entry.outcome(), e));
+        } catch (InterruptedException e) {
+            MillraceException failure = ProducerErrors.interrupted(e);
+            batch.forEach(entry -> reject(entry.outcome(), failure));
+        }
+        return completions;
+    }
+
+    /** Returns the queue of the single partition to which all records of an atomic batch belong. */
+    private PartitionQueue commonQueue(List<PartitionQueue.Taken> batch, long totalBytes) throws InterruptedException {
+        ProducerRecord first = batch.get(0).record();
+        TopicQueues queues = queuesOf(first.topic());
+        Integer common = null;
+        for (int i = 0; i < batch.size(); i++) {
+            ProducerRecord record = batch.get(i).record();
+            if (!record.topic().equals(first.topic())) {
+                throw ProducerErrors.spansPartitions(i, "topic " + record.topic(), "topic " + first.topic());
+            }
+            if (record.partition() != null
+                    || record.key() != null
+                    || settings.hooks().chooser() != null) {
+                int partition = partitionOf(record, queues, batch.get(i).bufferBytes(), null);
+                if (common != null && common != partition) {
+                    throw ProducerErrors.spansPartitions(i, "partition " + partition, "partition " + common);
+                }
+                common = partition;
+            }
+        }
+        return queues.queue(common == null ? partitionOf(first, queues, totalBytes, null) : common);
+    }
+
+    /**
+     * Records of one {@code sendBatch} call that have reserved buffer space and are appended together. They must be
+     * appended before the call blocks.
+     */
+    private static final class StagedRecords {
+        private final Map<PartitionQueue, List<PartitionQueue.Taken>> byQueue = new LinkedHashMap<>();
+
+        void add(PartitionQueue queue, PartitionQueue.Taken entry) {
+            byQueue.computeIfAbsent(queue, first -> new ArrayList<>()).add(entry);
+        }
+
+        void append() {
+            Map<PartitionQueue, List<PartitionQueue.Taken>> all = new LinkedHashMap<>(byQueue);
+            byQueue.clear();
+            all.forEach(PartitionQueue::append);
+        }
+    }
+
+    private void accept(ProducerRecord record, SendCallback completion, @Nullable StagedRecords staged)
+            throws InterruptedException {
+        if (closed) {
+            throw ProducerErrors.closed();
+        }
+        TopicQueues queues = queuesOf(record.topic());
+        long bytes = PartitionQueue.bufferBytesOf(record);
+        int partition = partitionOf(record, queues, bytes, staged);
+        reserve("A record", bytes, staged);
+        PartitionQueue queue = queues.queue(partition);
+        PartitionQueue.Taken entry = new PartitionQueue.Taken(record, (int) bytes, completion);
+        if (staged == null) {
+            queue.append(entry);
+        } else {
+            staged.add(queue, entry);
+        }
+    }
+
+    @Override
+    public void flush() {
+        checkNotInCallback();
+        Futures.await(flushAsync());
+    }
+
+    private CompletableFuture<Void> flushAsync() {
+        return CompletableFuture.allOf(queues().map(PartitionQueue::flush).toArray(CompletableFuture<?>[]::new));
+    }
+
+    private Stream<PartitionQueue> queues() {
+        return topics.values().stream().flatMap(topic -> topic.all().stream());
+    }
+
+    @Override
+    public ProducerStats stats() {
+        return counters.snapshot();
+    }
+
+    /**
+     * Prevents a deadlock: results are delivered in order, so a callback must not wait for a later result.
+     *
+     * @throws IllegalStateException if called from a callback of this producer or from a stage of one of its futures
+     */
+    public void checkNotInCallback() {
+        Thread current = Thread.currentThread();
+        if (queues().anyMatch(queue -> queue.isToldBy(current))) {
+            throw new IllegalStateException(
+                    "A send callback cannot wait for its own producer, because that would deadlock. "
+ + "Use send(), or call this method from another thread");
+        }
+    }
+
+    @Override
+    public void close() {
+        checkNotInCallback();
+        closed = true;
+        // Also releases the producer if this thread is interrupted before the last record completes.
+        Futures.await(flushAsync().thenRun(() -> onClose.accept(this)));
+    }
+
+    @Override
+    public boolean close(Duration timeout) {
+        closed = true;
+        try {
+            if (timeout.isZero()) { // Do not send the records that are still buffered.
+                return abandon();
+            }
+            flushAsync().get(Durations.bounded(timeout).toNanos(), TimeUnit.NANOSECONDS);
+            return true;
+        } catch (TimeoutException e) {
+            return abandon();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return abandon();
+        } catch (ExecutionException e) {
+            throw Futures.failure(e); // Unreachable: a flush never fails.
+        } finally {
+            onClose.accept(this);
+        }
+    }
+
+    /** Fails all pending records. Returns true if there were none. */
+    private boolean abandon() {
+        boolean wasDone = queues().allMatch(PartitionQueue::isDone);
+        abandoned = true;
+        queues().forEach(PartitionQueue::abandon);
+        return wasDone;
+    }
+
+    private TopicQueues queuesOf(String topic) {
+        TopicQueues queues = topics.get(topic);
+        if (queues != null) {
+            return queues;
+        }
+        Optional<String> problem = TopicName.problemWith(topic);
+        if (problem.isPresent()) {
+            throw new MillraceException(FailureReason.INVALID_TOPIC_NAME, problem.get(), Map.of("topic", topic));
+        }
+        return topics.computeIfAbsent(topic, this::newQueues);
+    }
+
+    private TopicQueues newQueues(String topic) {
+        AwaitedTopic awaited =
+                new AwaitedTopic(topic, settings.blockMax(), clientSettings.retryPolicy(), timers, random);
+        return new TopicQueues(
+                awaited,
+                partition -> new PartitionQueue(
+                        topic, partition, awaited, settings, clientSettings.attemptTimeout(), calls, timers, counters),
+                random.nextInt(),
+                settings.batchBytesMax());
+    }
+
+    private int partitionOf(ProducerRecord record, TopicQueues queues, long bytes, @Nullable StagedRecords staged)
+            throws InterruptedException {
+        Integer explicit = record.partition();
+        if (explicit != null) {
+            return explicit;
+        }
+        ClusterView.TopicView known = calls.metadata().known(record.topic());
+        if (known == null && staged != null) {
+            staged.append();
+        }
+        int partitions = known == null
+                ? awaitPartitions(record.topic(), queues.awaited())
+                : known.leaders().size();
+        PartitionChooser chooser = settings.hooks().chooser();
+        if (chooser == null) {
+            return queues.choosePartition(record.key(), bytes, partitions);
+        }
+        // The partitioner may throw because it expects new partitions. No batch would then refresh the metadata.
+        calls.metadata().keepFresh(record.topic());
+        return checkPartition(chooser.choose(record, partitions), partitions);
+    }
+
+    /**
+     * Waits for the partition count of a topic. A metadata request has the ordinary call timeout and may have been
+     * started by another caller, so it is repeated until {@code blockMax} expires.
+     */
+    private int awaitPartitions(String name, AwaitedTopic awaited) throws InterruptedException {
+        CompletableFuture<ClusterView.TopicView> topic = calls.metadata().topic(name);
+        Predicate<MillraceException> isTopicPending = awaited.notYet();
+        MillraceException missing = null;
+        long sinceNanos = timers.nanoTime();
+        while (true) {
+            Duration remaining = settings.blockMax().minusNanos(timers.nanoTime() - sinceNanos);
+            try {
+                return topic.get(Math.max(1, remaining.toNanos()), TimeUnit.NANOSECONDS)
+                        .leaders()
+                        .size();
+            } catch (ExecutionException e) {
+                MillraceException failure = Futures.failure(e);
+                missing = isTopicPending.test(failure) ? failure : null;
+                if ((missing == null && !failure.isRetriable()) || remaining.isNegative() || closed) {
+                    throw failure;
+                }
+                calls.checkThatThereIsACluster(sinceNanos);
+                topic = missing == null
+                        ? calls.metadata().topic(name)
+                        : awaited.pause().thenCompose(elapsed -> calls.metadata().topic(name));
+            } catch (TimeoutException e) {
+                if (missing != null) {
+                    throw missing;
+                }
+                throw new MillraceException(
+                        FailureReason.CONNECTION_FAILED,
+                        "Timed out after " + settings.blockMax().toMillis()
+ + " ms (blockMax) waiting for the metadata of topic '" + name + "'",
+                        Map.of("topic", name),
+                        false,
+                        null,
+                        e);
+            }
+        }
+    }
+
+    private static int checkPartition(int chosen, int partitions) {
+        if (chosen < 0 || chosen >= partitions) {
+            throw new IllegalStateException("The partitioner returned partition " + chosen + ", but the topic has " + partitions + " partitions");
+        }
+        return chosen;
+    }
+
+    /**
+     * Reserves buffer space, and blocks while the buffer is full.
+     *
+     * @param what the subject of the error message if the bytes can never fit
+     */
+    private void reserve(String what, long bytes, @Nullable StagedRecords staged) throws InterruptedException {
+        if (!buffer.tryAcquire(what, bytes)) {
+            if (staged != null) {
+                staged.append(); // The staged records may be what fills the buffer.
+            }
+            buffer.acquire(bytes);
+        }
+        if (abandoned) { // The producer was closed while this thread waited for buffer space.
+            buffer.release((int) bytes);
+            throw ProducerErrors.closed();
+        }
+    }
+
+    
+
+    /** Receives the partition queues' results, counts them and releases their buffer space. */
+    private final class Counters implements PartitionQueue.Owner {
+        private final LongAdder recordsAcknowledged = new LongAdder();
+        private final LongAdder recordsFailed = new LongAdder();
+        private final LongAdder batchesRetried = new LongAdder();
+        private final LongAdder batchesPossiblyDuplicated = new LongAdder();
+        private final LongAdder recordsPossiblyDuplicated = new LongAdder();
+
+        @Override
+        public CompletableFuture<Long> producerId(long exhausted, Duration timeout) {
+            return identity.get(exhausted, timeout);
+        }
+
+        @Override
+        public boolean isClosed() {
+            return closed;
+        }
+
+        @Override
+        public boolean isAbandoned() {
+            return abandoned;
+        }
+
+        @Override
+        public void acknowledged(ProducerBatch batch, Reply<ProduceResponse> reply) {
+            recordsAcknowledged.add(batch.recordCount());
+            if (reply.retries() > 0) {
+                batchesRetried.increment();
+            }
+            if (reply.mayBeTwice() && !settings.idempotent()) {
+                batchesPossiblyDuplicated.increment();
+                recordsPossiblyDuplicated.add(batch.recordCount());
+            }
+            buffer.release(batch.bufferBytes());
+        }
+
+        @Override
+        public void failed(ProducerBatch batch) {
+            recordsFailed.add(batch.recordCount());
+            buffer.release(batch.bufferBytes());
+        }
+
+        @Override
+        public void notTaken(PartitionQueue.Taken record, MillraceException failure) {
+            buffer.release(record.bufferBytes());
+            reject(record.outcome(), failure);
+        }
+
+        @Override
+        public void stop() {
+            closed = true;
+            if (!abandoned) { // Otherwise abandon() itself may have caused this call.
+                abandon();
+            }
+        }
+
+        ProducerStats snapshot() {
+            return new ProducerStats(
+                    recordsAcknowledged.sum(),
+                    recordsFailed.sum(),
+                    batchesRetried.sum(),
+                    batchesPossiblyDuplicated.sum(),
+                    recordsPossiblyDuplicated.sum());
+        }
+    }
+}

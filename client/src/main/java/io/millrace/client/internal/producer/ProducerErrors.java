@@ -1,0 +1,38 @@
+package io.millrace.client.internal.producer;
+
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import java.time.Duration;
+import java.util.Map;
+
+/** The errors that a producer raises without contacting a broker. */
+final class ProducerErrors {
+    private ProducerErrors() {}
+
+    static MillraceException closed() {
+        return new MillraceException(FailureReason.CLOSED, "The producer is closed", Map.of());
+    }
+
+    /** Restores the thread's interrupt flag and returns the error to report. */
+    static MillraceException interrupted(InterruptedException cause) {
+        Thread.currentThread().interrupt();
+        return new MillraceException(
+                FailureReason.INTERRUPTED, "Interrupted while waiting to send", Map.of(), false, null, cause);
+    }
+
+    static MillraceException expiredBeforeSend(String topic, int partition, Duration deliveryTimeout) {
+        return new MillraceException(
+                FailureReason.DEADLINE_PASSED,
+                "The record was not sent: earlier records for " + topic + "-" + partition + " took longer than "
+                        + deliveryTimeout.toMillis() + " ms (deliveryTimeout)",
+                Map.of("topic", topic, "partition", Integer.toString(partition)));
+    }
+
+    static MillraceException spansPartitions(int index, String actual, String expected) {
+        return new MillraceException(
+                FailureReason.INVALID_REQUEST,
+                "An atomic batch must belong to one partition: record " + index + " belongs to " + actual
+                        + ", earlier records to " + expected + ". Use one key or one partition, or BatchMode.PARTIAL",
+                Map.of("field", "partition"));
+    }
+}

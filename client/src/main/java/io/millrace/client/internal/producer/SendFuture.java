@@ -1,0 +1,19 @@
+package io.millrace.client.internal.producer;
+
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.SendCallback;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** What became of a record, for those who want a future of it. */
+final class SendFuture extends CompletableFuture<RecordPosition> implements SendCallback {
+    @Override
+    public void completed(@Nullable RecordPosition position, @Nullable MillraceException failure) {
+        if (failure == null) {
+            complete(position);
+        } else {
+            completeExceptionally(failure);
+        }
+    }
+}

@@ -1,0 +1,8 @@
+package io.millrace.client.serialization;
+
+/**
+ * A serializer and a deserializer for the same type. See {@link Serdes} and {@link JsonSerde}.
+ *
+ * @param <T> the type to convert
+ */
+public interface Serde<T> extends Serializer<T>, Deserializer<T> {}

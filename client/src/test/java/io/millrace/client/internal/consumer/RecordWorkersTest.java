@@ -1,0 +1,89 @@
+package io.millrace.client.internal.consumer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.WorkerSettings;
+import io.millrace.protocol.TopicPartition;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+class RecordWorkersTest {
+    private static ConsumerRecord record(int partition, long offset) {
+        return new ConsumerRecord(new TopicPartition("orders", partition), offset, 0, null, null, List.of());
+    }
+
+    /** Whoever asks may have forgotten the record meanwhile: its partition is another's. */
+    @Test
+    void itIsKnownWhetherAHandlerHangs() throws InterruptedException {
+        CountDownLatch begun = new CountDownLatch(1);
+        CountDownLatch release = new CountDownLatch(1);
+        RecordWorkers.Mandate mandate = new RecordWorkers.Mandate() {
+            @Override
+            public boolean isSuspended() {
+                return false;
+            }
+
+            @Override
+            public boolean holds(ConsumerRecord record) {
+                return true;
+            }
+        };
+        RecordWorkers workers = new RecordWorkers(
+                WorkerSettings.DEFAULT,
+                record -> {
+                    begun.countDown();
+                    release.await();
+                },
+                mandate,
+                record -> {},
+                () -> {});
+        assertThat(workers.isHandling()).isFalse();
+        assertThat(workers.offer(record(0, 1))).isTrue();
+        begun.await();
+        assertThat(workers.isHandling()).isTrue();
+        release.countDown();
+        workers.close();
+        assertThat(workers.isHandling()).isFalse();
+    }
+
+    /** While its records waited here, a partition may have been given to another member. */
+    @Test
+    void whatIsAnothersIsNotBegunWithAndNotCountedAsDone() throws InterruptedException {
+        List<Long> handled = new CopyOnWriteArrayList<>();
+        List<Long> done = new CopyOnWriteArrayList<>();
+        AtomicInteger looks = new AtomicInteger();
+        CountDownLatch both = new CountDownLatch(2);
+        RecordWorkers.Mandate mandate = new RecordWorkers.Mandate() {
+            @Override
+            public boolean isSuspended() {
+                return looks.incrementAndGet() == 1; // then it is waited for
+            }
+
+            @Override
+            public boolean holds(ConsumerRecord record) {
+                return record.partition().partition() == 0;
+            }
+        };
+        try (RecordWorkers workers = new RecordWorkers(
+                WorkerSettings.DEFAULT,
+                record -> handled.add(record.offset()),
+                mandate,
+                record -> {
+                    done.add(record.offset());
+                    both.countDown();
+                },
+                () -> {})) {
+            assertThat(workers.offer(record(0, 1))).isTrue();
+            assertThat(workers.offer(record(1, 2))).isTrue();
+            assertThat(workers.offer(record(0, 3))).isTrue();
+            assertThat(both.await(20, TimeUnit.SECONDS)).isTrue();
+        }
+        assertThat(handled).containsExactly(1L, 3L);
+        assertThat(done).containsExactly(1L, 3L);
+    }
+}

@@ -1,0 +1,44 @@
+package io.millrace.client.internal.network;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.client.TestTimers;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.MillraceException;
+import io.millrace.protocol.v1.GetMetadataResponse;
+import io.millrace.protocol.v1.Topic;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+class MetadataCacheTest {
+    private final List<CompletableFuture<GetMetadataResponse>> questions = new ArrayList<>();
+
+    @Test
+    void whoAsksAfterATopicWasCreatedDoesNotGetTheNoOfAnEarlierQuestion() {
+        try (TestTimers timers = new TestTimers()) {
+            MetadataCache cache = new MetadataCache(List.of(), Duration.ofSeconds(10), timers, topic -> {
+                questions.add(new CompletableFuture<>());
+                return questions.get(questions.size() - 1);
+            });
+            var before = cache.topic("late");
+            var after = cache.topic("late");
+            var afterToo = cache.recent("late");
+            assertThat(questions).hasSize(1);
+
+            questions.get(0).completeExceptionally(new MillraceException(FailureReason.UNKNOWN_TOPIC, "no", Map.of()));
+            assertThat(before).isCompletedExceptionally();
+            assertThat(questions).hasSize(2);
+            questions
+                    .get(1)
+                    .complete(GetMetadataResponse.newBuilder()
+                            .addTopics(Topic.newBuilder().setName("late"))
+                            .build());
+            assertThat(List.of(after, afterToo))
+                    .allSatisfy(each -> assertThat(each).isCompleted());
+        }
+    }
+}

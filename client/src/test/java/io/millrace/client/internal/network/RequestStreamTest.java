@@ -1,0 +1,449 @@
+package io.millrace.client.internal.network;
+
+import static io.millrace.client.ClientFixture.failureOf;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import io.grpc.ManagedChannel;
+import io.grpc.Server;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.stub.StreamObserver;
+import io.millrace.client.FakeCluster;
+import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.FetchStreamResponse;
+import io.millrace.protocol.v1.GetLinkRequest;
+import io.millrace.protocol.v1.GetLinkResponse;
+import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.ProduceStreamRequest;
+import io.millrace.protocol.v1.ProduceStreamResponse;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A stream against a server that does what the test says, message by message; over gRPC and over a link. */
+@Timeout(30)
+@ParameterizedClass
+@ValueSource(booleans = {false, true})
+class RequestStreamTest {
+    private static final Duration LONG = Duration.ofSeconds(60);
+
+    private final ExecutorService threads = Executors.newCachedThreadPool(ClientThreads.named("test-stream"));
+    private final BlockingQueue<ProduceStreamRequest> arrived = new ArrayBlockingQueue<>(100);
+    private final CompletableFuture<StreamObserver<ProduceStreamResponse>> answers = new CompletableFuture<>();
+    private final List<Boolean> reached = new CopyOnWriteArrayList<>();
+    private final CountDownLatch cancelled = new CountDownLatch(1);
+    private final boolean hasLinks;
+    private volatile String identity = "";
+    private final Wires wires = new Wires(threads);
+    private LinkServer links;
+    private Server server;
+    private ManagedChannel channel;
+    private RequestStream<ProduceRequest, ProduceResponse, ?, ?> stream;
+
+    RequestStreamTest(boolean hasLinks) {
+        this.hasLinks = hasLinks;
+    }
+
+    @BeforeEach
+    void open() throws IOException {
+        links = new LinkServer(new Scripted()::produceStream);
+        server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
+                .addService(new Scripted())
+                .build()
+                .start();
+        HostPort address = new HostPort("127.0.0.1", server.getPort());
+        channel = NettyChannelBuilder.forAddress(address.host(), address.port())
+                .usePlaintext()
+                .build();
+        stream = produceStream(channel, address);
+    }
+
+    private RequestStream<ProduceRequest, ProduceResponse, ?, ?> produceStream(ManagedChannel to, HostPort address) {
+        return new RequestStream<>(
+                RequestStream.Kind.PRODUCE,
+                answers -> wires.open(
+                        to, address, RequestStream.Kind.PRODUCE.method(), RequestStream.Kind.PRODUCE.parser(), answers),
+                address,
+                threads,
+                reached::add);
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        wires.close();
+        links.close();
+        channel.shutdownNow();
+        server.shutdownNow();
+        threads.shutdownNow();
+    }
+
+    private final class Scripted extends MessageServiceGrpc.MessageServiceImplBase {
+        @Override
+        public void getLink(GetLinkRequest request, StreamObserver<GetLinkResponse> observer) {
+            if (hasLinks) {
+                observer.onNext(GetLinkResponse.newBuilder()
+                        .setPort(links.port())
+                        .setIdentity(identity)
+                        .build());
+                observer.onCompleted();
+            } else {
+                super.getLink(request, observer); // as a broker of an earlier version
+            }
+        }
+
+        @Override
+        public StreamObserver<ProduceStreamRequest> produceStream(StreamObserver<ProduceStreamResponse> observer) {
+            answers.complete(observer);
+            return new StreamObserver<>() {
+                @Override
+                public void onNext(ProduceStreamRequest message) {
+                    arrived.add(message);
+                }
+
+                @Override
+                public void onError(Throwable thrown) {
+                    cancelled.countDown();
+                }
+
+                @Override
+                public void onCompleted() {}
+            };
+        }
+    }
+
+    @Test
+    void requestsArriveInOrderAndAnswersComeInAny() throws InterruptedException {
+        CompletableFuture<ProduceResponse> first = send(1, LONG);
+        CompletableFuture<ProduceResponse> second = send(2, LONG);
+        ProduceStreamRequest one = arrived.take();
+        ProduceStreamRequest two = arrived.take();
+        assertThat(one.getRequest().getPartition()).isEqualTo(1);
+        assertThat(two.getRequest().getPartition()).isEqualTo(2);
+        assertThat(one.getTimeoutMillis()).isEqualTo(60_000);
+
+        answer(two, 22);
+        assertThat(second.join().getBaseOffset()).isEqualTo(22);
+        assertThat(first).isNotDone();
+        answer(one, 11);
+        assertThat(first.join().getBaseOffset()).isEqualTo(11);
+        assertThat(reached).containsExactly(true, true);
+    }
+
+    @Test
+    void whoBlocksOnAnAnswerDoesNotKeepOthersBack() throws InterruptedException {
+        CompletableFuture<ProduceResponse> second = new CompletableFuture<>();
+        CompletableFuture<Long> sum = send(1, LONG)
+                .thenApply(first -> first.getBaseOffset() + second.join().getBaseOffset());
+        Futures.then(send(2, LONG), second::complete, second::completeExceptionally);
+        answer(arrived.take(), 1);
+        answer(arrived.take(), 2);
+        assertThat(sum.join()).isEqualTo(3);
+    }
+
+    @Test
+    void produceCallbacksDoNotRunOnTheIoThread() throws InterruptedException {
+        for (int i = 1; i <= 20; i++) {
+            CompletableFuture<String> thread =
+                    send(i, LONG).thenApply(response -> Thread.currentThread().getName());
+            answer(arrived.take(), i);
+            assertThat(thread.join()).startsWith("test-stream");
+        }
+    }
+
+    /** A callback that blocks must not keep the client from reading the second response. */
+    @Test
+    void whoHearsOfTheOnlyAnswerMayWaitForAnother() throws InterruptedException {
+        CompletableFuture<ProduceResponse> second =
+                send(1, LONG).thenApply(first -> send(2, LONG).join());
+        answer(arrived.take(), 1);
+        answer(arrived.take(), 2);
+        assertThat(second.join().getBaseOffset()).isEqualTo(2);
+    }
+
+    @Test
+    void aFailedRequestEndsNothingElse() throws InterruptedException {
+        CompletableFuture<ProduceResponse> failing = send(1, LONG);
+        CompletableFuture<ProduceResponse> other = send(2, LONG);
+        answers.join()
+                .onNext(ProduceStreamResponse.newBuilder()
+                        .setCorrelationId(arrived.take().getCorrelationId())
+                        .setError(io.millrace.protocol.v1.Error.newBuilder()
+                                .setStatusCode(Status.Code.UNAVAILABLE.value())
+                                .setReason(ErrorReason.NO_LEADER)
+                                .setMessage("nobody leads")
+                                .putMetadata("leader", "3")
+                                .setRetryDelayMillis(70))
+                        .build());
+        MillraceException failure = failureOf(failing);
+        assertThat(failure.reason()).isEqualTo(FailureReason.NO_LEADER);
+        assertThat(failure.isOutcomeUnknown()).isFalse();
+        assertThat(failure.metadata()).containsEntry("leader", "3");
+        assertThat(failure.retryDelay()).contains(Duration.ofMillis(70));
+        answer(arrived.take(), 5);
+        assertThat(other.join().getBaseOffset()).isEqualTo(5);
+    }
+
+    @Test
+    void ofAStreamThatEndsNobodyKnowsWhatBecameOfTheUnanswered() throws InterruptedException {
+        CompletableFuture<ProduceResponse> unanswered = send(1, LONG);
+        arrived.take();
+        answers.join().onCompleted();
+        MillraceException failure = failureOf(unanswered);
+        assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_LOST);
+        assertThat(failure.isOutcomeUnknown()).isTrue();
+        assertThat(stream.hasEnded()).isTrue();
+        assertThat(failureOf(stream.send(request(2), LONG)).isOutcomeUnknown()).isFalse();
+        assertThat(reached).containsExactly(false);
+    }
+
+    @Test
+    void aBrokerThatEndsAnUnusedStreamIsAvoided() throws InterruptedException {
+        CompletableFuture<ProduceResponse> answered = send(1, LONG);
+        answer(arrived.take(), 0);
+        answered.join();
+        answers.join().onCompleted();
+        while (reached.size() < 2) {
+            Thread.onSpinWait();
+        }
+        assertThat(reached).containsExactly(true, false);
+    }
+
+    /** The broker cannot say whose message it was, only how large. */
+    @Test
+    void aMessageThatIsTooLargeIsRefusedAndTheOthersAreLost() throws InterruptedException {
+        assumeThat(hasLinks).isFalse(); // there it can be answered
+        CompletableFuture<ProduceResponse> small = send(1, LONG);
+        ProduceRequest batch = ProduceRequest.newBuilder()
+                .setRecordBatches(ByteString.copyFrom(new byte[1000]))
+                .build();
+        CompletableFuture<ProduceResponse> large = stream.send(batch, LONG);
+        arrived.take();
+        int size = arrived.take().getSerializedSize();
+        answers.join()
+                .onError(FakeCluster.error(
+                        Status.Code.INVALID_ARGUMENT,
+                        ErrorReason.MESSAGE_TOO_LARGE,
+                        null,
+                        Map.of("size_bytes", "" + size, "limit_bytes", "500")));
+        assertThat(failureOf(large).reason()).isEqualTo(FailureReason.MESSAGE_TOO_LARGE);
+        assertThat(failureOf(large).isOutcomeUnknown()).isFalse();
+        assertThat(failureOf(small).reason()).isEqualTo(FailureReason.CONNECTION_LOST);
+        assertThat(failureOf(small).isOutcomeUnknown()).isTrue();
+
+        MillraceException tooLate = failureOf(stream.send(request(3), LONG));
+        assertThat(tooLate.isRetriable())
+                .as("it was another that was too large")
+                .isTrue();
+        assertThat(tooLate.isOutcomeUnknown()).isFalse();
+    }
+
+    @Test
+    void aRequestThatIsNotAnsweredInTimeEndsTheStream() throws InterruptedException {
+        CompletableFuture<ProduceResponse> patient = send(1, LONG);
+        CompletableFuture<ProduceResponse> hasty = send(2, Duration.ofMillis(50));
+        assertThat(failureOf(hasty).reason()).isIn(FailureReason.NO_ANSWER, FailureReason.CONNECTION_FAILED);
+        assertThat(failureOf(patient).isRetriable()).isTrue();
+        assertThat(stream.hasEnded()).isTrue();
+        if (failureOf(hasty).reason() == FailureReason.NO_ANSWER) { // else it never got there
+            answers.join();
+            cancelled.await();
+        }
+    }
+
+    @Test
+    void withoutAConnectionNothingWasSent() {
+        int port = server.getPort();
+        server.shutdownNow();
+        RequestStream<ProduceRequest, ProduceResponse, ?, ?> refused = produceStream(
+                NettyChannelBuilder.forAddress("127.0.0.1", port).usePlaintext().build(),
+                new HostPort("127.0.0.1", port));
+        MillraceException failure = failureOf(refused.send(request(1), LONG));
+        assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
+        assertThat(failure.isOutcomeUnknown()).isFalse();
+        while (reached.isEmpty()) {
+            Thread.onSpinWait(); // it may have ended before the request was there
+        }
+        assertThat(reached).containsOnly(false); // the one that was opened before, too
+        assertThat(refused.hasEnded()).isTrue();
+    }
+
+    @Test
+    void whatWasGivenUpBeforeThereWasAConnectionIsNotSentWhenThereIsOne() {
+        CompletableFuture<Wire<ProduceStreamRequest>> late = new CompletableFuture<>();
+        RequestStream<ProduceRequest, ProduceResponse, ?, ?> waiting = new RequestStream<>(
+                RequestStream.Kind.PRODUCE, unused -> late, new HostPort("127.0.0.1", 1), threads, reached::add);
+        MillraceException failure = failureOf(waiting.send(request(1), Duration.ofMillis(1)));
+        assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
+        List<String> done = new CopyOnWriteArrayList<>();
+        late.complete(new Wire<>() {
+            @Override
+            public void add(ProduceStreamRequest message) {
+                done.add("sent");
+            }
+
+            @Override
+            public void flush() {}
+
+            @Override
+            public boolean isSent() {
+                return false;
+            }
+
+            @Override
+            public void cancel(String why) {
+                done.add("cancelled");
+            }
+        });
+        assertThat(done).containsExactly("cancelled");
+    }
+
+    @Test
+    void whereNobodyAnswersAtThePortOfLinksTheStreamIsOneOfGrpc() throws Exception {
+        assumeThat(hasLinks).isTrue();
+        assertThat(send(1, LONG)).isNotDone();
+        arrived.take();
+        assertThat(links.connections()).isEqualTo(1);
+        for (boolean isDeaf : new boolean[] {true, false}) {
+            links.close();
+            if (isDeaf) {
+                links = LinkServer.deaf();
+            }
+            CompletableFuture<ProduceResponse> sent = produceStream(
+                            channel, new HostPort("127.0.0.1", server.getPort()))
+                    .send(request(2), LONG);
+            assertThat(arrived.take().getRequest().getPartition()).isEqualTo(2);
+            assertThat(sent).isNotDone();
+        }
+    }
+
+    /** Where ports are mapped, another cluster may have the same one. */
+    @Test
+    void whereSomebodyElseAnswersAtThePortOfLinksTheStreamIsOneOfGrpc() {
+        assumeThat(hasLinks).isTrue();
+        identity = "another";
+        var kind = RequestStream.Kind.PRODUCE;
+        HostPort address = new HostPort("127.0.0.1", server.getPort());
+        Wire<ProduceStreamRequest> wire = wires.open(
+                        channel, address, kind.method(), kind.parser(), new StreamObserver<>() {
+                            @Override
+                            public void onNext(ProduceStreamResponse answer) {}
+
+                            @Override
+                            public void onError(Throwable thrown) {}
+
+                            @Override
+                            public void onCompleted() {}
+                        })
+                .toCompletableFuture()
+                .join();
+        assertThat(wire).isInstanceOf(GrpcWire.class);
+    }
+
+    /** A stream whose requests go nowhere, and whose answers are the test's. */
+    private <Q, S, M extends MessageLite, A> RequestStream<Q, S, M, A> answeredBy(
+            CompletableFuture<StreamObserver<A>> broker, RequestStream.Kind<Q, S, M, A> kind) {
+        return new RequestStream<>(
+                kind,
+                observer -> {
+                    broker.complete(observer);
+                    return new CompletableFuture<>();
+                },
+                new HostPort("127.0.0.1", 1),
+                threads,
+                reached::add);
+    }
+
+    /** One partition may be stuck when others are not. */
+    @Test
+    void aRequestThatAloneIsNotAnsweredFailsAlone() {
+        CompletableFuture<StreamObserver<ProduceStreamResponse>> broker = new CompletableFuture<>();
+        var produces = answeredBy(broker, RequestStream.Kind.PRODUCE);
+        CompletableFuture<ProduceResponse> stuck = produces.send(request(1), Duration.ofMillis(500));
+        CompletableFuture<ProduceResponse> second = produces.send(request(2), LONG);
+        CompletableFuture<ProduceResponse> third = produces.send(request(3), LONG);
+        broker.join().onNext(produced(2));
+        second.join();
+        assertThat(failureOf(stuck).reason()).isEqualTo(FailureReason.NO_ANSWER);
+        assertThat(produces.hasEnded()).isFalse();
+        broker.join().onNext(produced(3));
+        third.join();
+    }
+
+    private static ProduceStreamResponse produced(long id) {
+        return ProduceStreamResponse.newBuilder()
+                .setCorrelationId(id)
+                .setResponse(ProduceResponse.getDefaultInstance())
+                .build();
+    }
+
+    /** A thousand megabytes for a slow network: the last of them takes long, and nothing is wrong. */
+    @Test
+    void aLateFetchIsWaitedForWhileOthersAreAnswered() {
+        CompletableFuture<StreamObserver<FetchStreamResponse>> broker = new CompletableFuture<>();
+        var fetches = answeredBy(broker, RequestStream.Kind.FETCH);
+        CompletableFuture<FetchResponse> first = fetches.send(FetchRequest.getDefaultInstance(), LONG);
+        broker.join().onNext(fetched(1));
+        assertThat(first).isCompleted();
+        CompletableFuture<FetchResponse> late = fetches.send(FetchRequest.getDefaultInstance(), Duration.ofNanos(1));
+        CompletableFuture<FetchResponse> next = fetches.send(FetchRequest.getDefaultInstance(), LONG);
+        long later = System.nanoTime() + Duration.ofMillis(20).toNanos();
+        while (System.nanoTime() < later) {
+            Thread.onSpinWait();
+        }
+        broker.join().onNext(fetched(3));
+        broker.join().onNext(fetched(2));
+        assertThat(next).isCompleted();
+        assertThat(late).isCompleted();
+    }
+
+    private static FetchStreamResponse fetched(long id) {
+        return FetchStreamResponse.newBuilder()
+                .setCorrelationId(id)
+                .setResponse(FetchResponse.getDefaultInstance())
+                .build();
+    }
+
+    private void answer(ProduceStreamRequest request, long baseOffset) {
+        answers.join()
+                .onNext(ProduceStreamResponse.newBuilder()
+                        .setCorrelationId(request.getCorrelationId())
+                        .setResponse(ProduceResponse.newBuilder().setBaseOffset(baseOffset))
+                        .build());
+    }
+
+    private CompletableFuture<ProduceResponse> send(int partition, Duration timeout) {
+        return stream.send(request(partition), timeout);
+    }
+
+    private static ProduceRequest request(int partition) {
+        return ProduceRequest.newBuilder().setTopic("t").setPartition(partition).build();
+    }
+}

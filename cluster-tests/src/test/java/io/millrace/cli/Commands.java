@@ -1,0 +1,28 @@
+package io.millrace.cli;
+
+import io.millrace.cli.support.Console;
+import io.millrace.cluster.ProcessCluster.Result;
+import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+
+/** The commands of {@code bin/millrace} in this JVM; in their package, since they are no API. */
+public final class Commands {
+    private Commands() {}
+
+    /** Runs one to its end, with nothing to read. */
+    public static Result run(String bootstrap, String... arguments) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        Console console = new Console(
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(err, true, StandardCharsets.UTF_8),
+                Map.of("MILLRACE_BOOTSTRAP", bootstrap),
+                false);
+        int exitCode = MillraceCli.run(console, arguments);
+        return new Result(exitCode, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+    }
+}

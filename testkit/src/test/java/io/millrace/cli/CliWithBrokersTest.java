@@ -1,0 +1,310 @@
+package io.millrace.cli;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
+import io.millrace.cli.support.Console;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.admin.TopicDescription;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.consumer.GroupSettings;
+import io.millrace.testkit.EmbeddedCluster;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import picocli.CommandLine;
+
+/** The CLI, the HTTP API and the Java client against one in-process cluster of three brokers. */
+@Timeout(180)
+@SuppressWarnings("NullAway.Init") // Set before all tests.
+class CliWithBrokersTest {
+    private static final ObjectMapper JSON = new ObjectMapper();
+    private static final HttpClient HTTP = HttpClient.newHttpClient();
+    private static final String WARNING = "2 replicas tolerate no broker failure";
+
+    private static EmbeddedCluster cluster;
+    private static MillraceClient client;
+
+    private record Output(String out, String err) {}
+
+    @BeforeAll
+    static void start() {
+        cluster = EmbeddedCluster.start(3);
+        client = cluster.client();
+    }
+
+    @AfterAll
+    static void stop() {
+        client.close();
+        cluster.close();
+    }
+
+    @Test
+    void brokersReportTheSameVersionAsTheCli() throws Exception {
+        String version = cli("--version").out().replace("millrace", "").strip();
+
+        assertThat(cliJson("cluster status --json").findValuesAsText("version")).containsOnly(version);
+    }
+
+    @Test
+    void theReplicationFactorFollowsReassignments() throws Exception {
+        assertThat(cli("topic create shrunk --assign 0=1,2,3 --assign 1=2,3,1").err())
+                .doesNotContain(WARNING);
+        assertThat(cli("topic reassign shrunk:0 --to 1,2 --dry-run").err()).contains("shrunk-0: " + WARNING);
+        assertThat(cli("topic reassign shrunk --replication-factor 2 --dry-run").err())
+                .contains("shrunk-0, shrunk-1: " + WARNING);
+        assertThat(cli("topic reassign shrunk:0 --to 1,2").err()).contains(WARNING);
+
+        JsonNode page = awaitTopic("shrunk", "/partitions/0/replicas", 2);
+        assertThat(page.path("replicationFactor").asInt()).isEqualTo(2);
+        assertThat(page.path("warnings").path(0).asText()).contains(WARNING);
+        TopicDescription described = client.admin().describeTopic("shrunk");
+        assertThat(described.replicationFactor()).isEqualTo(2);
+        assertThat(described.warnings()).hasSize(1);
+        assertThat(cli("topic describe shrunk").out()).contains("replication factor 2 to 3\n");
+
+        assertThat(cli("topic reassign shrunk --replication-factor 3").err()).doesNotContain(WARNING);
+        awaitTopic("shrunk", "/partitions/0/replicas", 3);
+        Output restored = cli("topic describe shrunk");
+        assertThat(restored.out()).contains("replication factor 3\n");
+        assertThat(restored.err()).isEmpty();
+    }
+
+    @Test
+    void votersAreRemovedAndAddedByHand() {
+        Output removed = cli("cluster voters remove 3");
+        assertThat(removed.out()).isEqualTo("the metadata voters are [1, 2]\n");
+        assertThat(removed.err()).contains("2 voters tolerate no more failures than 1");
+        assertThat(cli("cluster voters list").out()).containsPattern("3 +excluded +up");
+
+        assertThat(cli("cluster voters add 3").out()).isEqualTo("the metadata voters are [1, 2, 3]\n");
+    }
+
+    @Test
+    void aTopicThatIsCreatedAgainHasAnotherUuid() {
+        UUID first = client.admin().createTopic("reborn", 1, 1).uuid();
+        client.admin().deleteTopic("reborn");
+
+        assertThat(client.admin().createTopic("reborn", 1, 1).uuid())
+                .isNotEqualTo(first)
+                .matches(uuid -> uuid.version() == 4);
+    }
+
+    @Test
+    void newPartitionsWithTwoReplicasCauseAWarning() {
+        assertThat(cli("topic create pair -p 5 -r 2").err()).contains("pair-0, pair-1, pair-2 and 2 more: " + WARNING);
+        assertThat(cli("topic create assigned --assign 0=1,2").err()).contains("assigned-0: " + WARNING);
+        assertThat(cli("topic alter assigned --partitions 2").err()).contains("assigned-1: " + WARNING);
+    }
+
+    @Test
+    void aGroupConsumesToTheEndOffsetsAtTheStartAndCommits() {
+        String consume = "consume jobs --group batch --until-end";
+        cli("topic create jobs -p 3");
+        assertThat(cli(consume).out()).isEmpty();
+        produce("jobs -p 0", "a\nb\nc\n");
+        produce("jobs -p 1", "d\n");
+
+        // These records arrive while the command is running.
+        ByteArrayOutputStream producing = new ByteArrayOutputStream() {
+            @Override
+            public synchronized void write(byte[] bytes, int offset, int length) {
+                if (size() == 0) {
+                    List.of(0, 1, 2).forEach(partition -> produce("jobs -p " + partition, "late\n"));
+                }
+                super.write(bytes, offset, length);
+            }
+        };
+        assertThat(cli(consume, "", producing).out().lines()).containsExactlyInAnyOrder("a", "b", "c", "d");
+
+        assertThat(cli(consume + " --max-messages 1").out()).isEqualTo("late\n");
+        assertThat(cli(consume).out()).isEqualTo("late\nlate\n");
+        assertThat(cli(consume).out()).isEmpty();
+    }
+
+    @Test
+    void untilEndDoesNotWaitForOtherGroupMembers() {
+        cli("topic create shared -p 2");
+        produce("shared -p 0", "a\n");
+        produce("shared -p 1", "b\n");
+        try (Consumer other = memberThatNeverCommits("sharing", "shared")) {
+            CompletableFuture<Output> command = CompletableFuture.supplyAsync(
+                    () -> cli("consume shared --group sharing --until-end"), task -> new Thread(task).start());
+            while (!command.isDone()) {
+                other.poll(Duration.ofMillis(50));
+            }
+
+            assertThat(command.join().out().lines()).hasSize(1);
+            assertThat(command.join().err()).contains("assigned to other group members");
+        }
+    }
+
+    @Test
+    void allJsonFollowsOneConvention() throws Exception {
+        JsonConvention convention = new JsonConvention();
+        JsonNode created = post("create-topic", "{\"name\": \"json\", \"partitions\": 1}");
+        convention.check("create-topic", created);
+        produce("json", "a\n");
+        cli("consume json --group json --until-end");
+        List<String> commands = List.of(
+                "topic create json-cli",
+                "topic alter json-cli -s retention.ms=-1",
+                "topic list",
+                "topic describe json",
+                "group list",
+                "group describe json",
+                "cluster",
+                "cluster status",
+                "cluster voters list",
+                "broker list",
+                "broker config describe",
+                "broker config describe --broker 1",
+                "produce json",
+                "bench json --read",
+                "bench json --rate 10 --warm-up 1ms --duration 100ms");
+        assertThat(commandsWithJsonOption(MillraceCli.commandLine(Console.ofProcess())))
+                .allMatch(name -> commands.stream().anyMatch(command -> ("millrace " + command).startsWith(name)));
+        JsonNode paths =
+                new YAMLMapper().readTree(get(1, "/api/v1/openapi.yaml")).path("paths");
+
+        try (Consumer member = memberThatNeverCommits("json", "json")) {
+            assertThat(cliJson("group describe json --json")
+                            .at("/members/0/memberId")
+                            .asText())
+                    .isEqualTo(member.memberId().orElseThrow());
+            for (String command : commands) {
+                convention.check(command, cliJson(command + " --json"));
+            }
+            for (Map.Entry<String, JsonNode> path : paths.properties()) {
+                if (!path.getValue().has("get") || path.getValue().toString().matches(".*(text/plain|/yaml).*")) {
+                    continue;
+                }
+                String page = path.getKey().replace("{partition}", "0").replaceAll("\\{\\w+}", "json");
+                convention.check(page, JSON.readTree(get(1, page)));
+            }
+        }
+        convention.check("consume", cliJson("consume json --until-end -n 1 --format json"));
+        Map<String, String> requests = Map.of(
+                "create-topic",
+                "{\"name\": \"error\", \"partitions\": 1, \"replicationFactor\": 9}",
+                "alter-topic",
+                "{\"name\": \"json\", \"settings\": {\"retention.bytes\": \"-1\"}}",
+                "add-voter",
+                "{\"brokerId\": 1}",
+                "rebalance-leaders",
+                "{\"dryRun\": true}",
+                "rebalance-replicas",
+                "{\"dryRun\": true}",
+                "reassign-partitions",
+                "{\"topic\": {\"topic\": \"json\", \"replicationFactor\": 1}, \"dryRun\": true}",
+                "reset-offsets",
+                "{\"group\": \"json\", \"earliest\": true, \"dryRun\": true}");
+        for (Map.Entry<String, String> request : requests.entrySet()) {
+            convention.check(request.getKey(), post(request.getKey(), request.getValue()));
+        }
+        for (JsonNode example : paths.findValues("example")) {
+            convention.check("an example request in openapi.yaml", example);
+        }
+        assertThat(convention.violations()).isEmpty();
+
+        for (JsonNode topic :
+                List.of(cliJson("topic describe json --json"), JSON.readTree(get(1, "/api/v1/topics/json")))) {
+            assertThat(fieldNames(topic)).containsAll(fieldNames(created.path("topic")));
+            assertThat(fieldNames(topic.at("/partitions/0")))
+                    .containsAll(fieldNames(created.at("/topic/partitions/0")));
+            assertThat(topic.path("id")).isEqualTo(created.at("/topic/id"));
+            assertThat(topic.path("uuid")).isEqualTo(created.at("/topic/uuid"));
+        }
+    }
+
+    private static List<String> fieldNames(JsonNode object) {
+        return object.properties().stream().map(Map.Entry::getKey).toList();
+    }
+
+    private static List<String> commandsWithJsonOption(CommandLine command) {
+        List<String> names = new ArrayList<>();
+        if (command.getCommandSpec().findOption("--json") != null) {
+            names.add(command.getCommandSpec().qualifiedName());
+        }
+        command.getSubcommands().values().forEach(subcommand -> names.addAll(commandsWithJsonOption(subcommand)));
+        return names;
+    }
+
+    private static Consumer memberThatNeverCommits(String group, String topic) {
+        Consumer consumer = client.newConsumer(
+                ConsumerSettings.DEFAULT.withGroup(GroupSettings.of(group).withAutoCommit(Duration.ZERO)));
+        consumer.subscribe(List.of(topic));
+        while (consumer.assignment().isEmpty()) {
+            consumer.poll(Duration.ofMillis(50));
+        }
+        return consumer;
+    }
+
+    /** Waits until every broker's metadata has an array of this size at this place in the topic. */
+    private static JsonNode awaitTopic(String topic, String pointer, int size) throws Exception {
+        JsonNode page = JSON.missingNode();
+        for (int broker = 1; broker <= 3; broker++) {
+            do {
+                page = JSON.readTree(get(broker, "/api/v1/topics/" + topic));
+            } while (page.at(pointer).size() != size);
+        }
+        return page;
+    }
+
+    private static void produce(String arguments, String lines) {
+        cli("produce " + arguments, lines, new ByteArrayOutputStream());
+    }
+
+    private static JsonNode cliJson(String command) throws Exception {
+        return JSON.readTree(cli(command).out());
+    }
+
+    private static Output cli(String command) {
+        return cli(command, "", new ByteArrayOutputStream());
+    }
+
+    private static Output cli(String command, String in, ByteArrayOutputStream out) {
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        Console console = new Console(
+                new ByteArrayInputStream(in.getBytes(UTF_8)),
+                out,
+                new PrintStream(err, true, UTF_8),
+                Map.of("MILLRACE_BOOTSTRAP", cluster.bootstrap()),
+                false);
+        int status = MillraceCli.run(console, command.split(" "));
+        assertThat(status).as("%s: %s", command, err.toString(UTF_8)).isZero();
+        return new Output(out.toString(UTF_8), err.toString(UTF_8));
+    }
+
+    private static String get(int broker, String path) throws Exception {
+        HttpRequest request =
+                HttpRequest.newBuilder(cluster.http(broker).resolve(path)).build();
+        return HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body();
+    }
+
+    private static JsonNode post(String action, String body) throws Exception {
+        HttpRequest request = HttpRequest.newBuilder(cluster.http(1).resolve("/api/v1/actions/" + action))
+                .header("Content-Type", "application/json")
+                .POST(HttpRequest.BodyPublishers.ofString(body))
+                .build();
+        return JSON.readTree(
+                HTTP.send(request, HttpResponse.BodyHandlers.ofString()).body());
+    }
+}
