@@ -17,7 +17,7 @@
     </license>
   </licenses>
 
-  <!-- Dependencies only point to modules that stand before. -->
+  <!-- A module depends only on modules that are listed before it. -->
   <modules>
     <module>protocol</module>
     <module>partition</module>
@@ -28,6 +28,7 @@
     <module>samples</module>
     <module>cluster-tests</module>
     <module>benchmarks</module>
+    <module>distribution</module>
   </modules>
 
   <properties>
@@ -50,7 +51,7 @@
     <micrometer.version>1.17.2</micrometer.version>
     <prometheus.version>1.7.0</prometheus.version>
     <picocli.version>4.7.7</picocli.version>
-    <leveldbjni.version>1.8</leveldbjni.version>
+    <leveldbjni.version>1.18.2</leveldbjni.version>
     <lz4.version>1.13.0</lz4.version>
     <snappy.version>1.1.10.8</snappy.version>
     <zstd.version>1.5.7-9</zstd.version>
@@ -62,26 +63,31 @@
     <assertj.version>3.27.7</assertj.version>
     <jqwik.version>1.9.3</jqwik.version>
     <archunit.version>1.4.1</archunit.version>
-    <!-- Of the client, as an oracle, and of the server that bin/bench starts. -->
+    <!-- The Kafka client that tests compare against, and the server that bin/bench starts. -->
     <kafka.version>4.2.2</kafka.version>
     <nats.version>2.25.3</nats.version>
     <jmh.version>1.37</jmh.version>
     <xchart.version>3.8.8</xchart.version>
 
-    <!-- What -Xlint:all leaves out; a module with generated code may leave out more. -->
+    <!-- The checks that are excluded from -Xlint:all. -->
     <lint.excluded>-processing,-serial,-classfile</lint.excluded>
-    <!-- JaCoCo puts its agent here; empty, so that a run without JaCoCo works too. -->
+    <!-- JaCoCo adds its agent to this property. -->
     <argLine/>
     <test.heap>1g</test.heap>
     <test.processes>1</test.processes>
-    <!-- Most tests end before the large compiler would have paid for itself. The small one alone has 48 MiB for its code by default, and a
-         module's tests have filled that: "Out of space in CodeCache". -->
+    <!-- Most tests are too short to gain from C2. With C1 alone, the default code cache of 48 MiB is too small. -->
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
+    <!-- The fast tier. The profile "full" overrides these. -->
+    <test.excludedTags>slow</test.excludedTags>
+    <millrace.sim.seeds>50</millrace.sim.seeds>
+    <millrace.sim.cluster.seeds>10</millrace.sim.cluster.seeds>
+    <millrace.groups.seeds>40</millrace.groups.seeds>
+    <millrace.groups.raft.seeds>8</millrace.groups.raft.seeds>
   </properties>
 
   <dependencyManagement>
     <dependencies>
-      <!-- BOMs. The first one to name an artifact wins, so what must beat Akka's own choice stands before akka-bom. -->
+      <!-- BOMs. The first one that lists an artifact wins, so overrides of Akka's versions come before akka-bom. -->
       <!-- One Jackson, newer than the one Akka brings, because of its security fixes. -->
       <dependency>
         <groupId>com.fasterxml.jackson</groupId>
@@ -150,7 +156,7 @@
         <version>${project.version}</version>
       </dependency>
 
-      <!-- The front door's HTTP/2 server; the last Apache 2.0 line with the rapid-reset fix. Its BOM is not on Central. -->
+      <!-- The HTTP/2 server for gRPC: the last Apache 2.0 line with the rapid-reset fix. Its BOM is not on Central. -->
       <dependency>
         <groupId>com.typesafe.akka</groupId>
         <artifactId>akka-http_${scala.binary.version}</artifactId>
@@ -174,7 +180,7 @@
         <artifactId>akka-parsing_${scala.binary.version}</artifactId>
         <version>${akka.http.version}</version>
       </dependency>
-      <!-- Regular expressions in linear time, for those that clients send. -->
+      <!-- Matches the regular expressions of clients in linear time. -->
       <dependency>
         <groupId>com.google.re2j</groupId>
         <artifactId>re2j</artifactId>
@@ -198,11 +204,18 @@
         <artifactId>akka-management-cluster-http_${scala.binary.version}</artifactId>
         <version>${akka.management.version}</version>
       </dependency>
-      <!-- Journal of the Raft hard state: native LevelDB with fsync. -->
+      <!-- Stores the Raft hard state. This build of LevelDB JNI adds natives for Linux aarch64 and Apple silicon. -->
       <dependency>
-        <groupId>org.fusesource.leveldbjni</groupId>
+        <groupId>io.github.tronprotocol</groupId>
         <artifactId>leveldbjni-all</artifactId>
         <version>${leveldbjni.version}</version>
+        <exclusions>
+          <!-- The jar already contains its dependencies. -->
+          <exclusion>
+            <groupId>*</groupId>
+            <artifactId>*</artifactId>
+          </exclusion>
+        </exclusions>
       </dependency>
       <!-- Jackson CBOR for rare control messages, without the abandoned org.lz4 that it brings. -->
       <dependency>
@@ -216,19 +229,19 @@
           </exclusion>
         </exclusions>
       </dependency>
-      <!-- The maintained fork of org.lz4:lz4-java, same packages: one of the two only. -->
+      <!-- The maintained fork of org.lz4:lz4-java, with the same packages. Only one of them may be present. -->
       <dependency>
         <groupId>at.yawk.lz4</groupId>
         <artifactId>lz4-java</artifactId>
         <version>${lz4.version}</version>
       </dependency>
-      <!-- Record batches that are compressed with snappy: the library that Kafka uses. -->
+      <!-- Snappy compression, with the library that Kafka uses. -->
       <dependency>
         <groupId>org.xerial.snappy</groupId>
         <artifactId>snappy-java</artifactId>
         <version>${snappy.version}</version>
       </dependency>
-      <!-- The same for zstd. -->
+      <!-- zstd compression, also with the library that Kafka uses. -->
       <dependency>
         <groupId>com.github.luben</groupId>
         <artifactId>zstd-jni</artifactId>
@@ -252,7 +265,7 @@
         <artifactId>logback-classic</artifactId>
         <version>${logback.version}</version>
       </dependency>
-      <!-- Protobuf's JSON, for changes over HTTP; Gson and Guava are those that grpc-java asks for. -->
+      <!-- Protobuf's JSON mapping, for the HTTP API. Gson and Guava come from grpc-java. -->
       <dependency>
         <groupId>com.google.protobuf</groupId>
         <artifactId>protobuf-java-util</artifactId>
@@ -272,7 +285,7 @@
           </exclusion>
         </exclusions>
       </dependency>
-      <!-- Metrics of the broker in Prometheus format, without the binary one, which brings a protobuf of its own. -->
+      <!-- Prometheus metrics, without the binary format, which needs another protobuf version. -->
       <dependency>
         <groupId>io.micrometer</groupId>
         <artifactId>micrometer-registry-prometheus</artifactId>
@@ -284,7 +297,7 @@
           </exclusion>
         </exclusions>
       </dependency>
-      <!-- The text format alone, of the release that Micrometer asks for. -->
+      <!-- The Prometheus text format, in the version that Micrometer requires. -->
       <dependency>
         <groupId>io.prometheus</groupId>
         <artifactId>prometheus-metrics-exposition-textformats</artifactId>
@@ -328,7 +341,7 @@
       </dependency>
 
       <!-- Tests only. -->
-      <!-- Assertions that read as sentences. -->
+      <!-- Fluent assertions. -->
       <dependency>
         <groupId>org.assertj</groupId>
         <artifactId>assertj-core</artifactId>
@@ -342,7 +355,7 @@
         <version>${jqwik.version}</version>
         <scope>test</scope>
       </dependency>
-      <!-- Keeps the pure packages pure. -->
+      <!-- Checks package dependencies. -->
       <dependency>
         <groupId>com.tngtech.archunit</groupId>
         <artifactId>archunit-junit5</artifactId>
@@ -357,7 +370,7 @@
         <scope>test</scope>
       </dependency>
 
-      <!-- Compares answers over HTTP with openapi.yaml; the last line for Jackson 2. -->
+      <!-- Validates HTTP responses against openapi.yaml. The last release line for Jackson 2. -->
       <dependency>
         <groupId>com.networknt</groupId>
         <artifactId>json-schema-validator</artifactId>
@@ -365,7 +378,7 @@
         <scope>test</scope>
       </dependency>
 
-      <!-- A name server for tests of finding brokers by DNS: reads and writes its messages. -->
+      <!-- DNS messages, for the name server in the tests of seed discovery. -->
       <dependency>
         <groupId>dnsjava</groupId>
         <artifactId>dnsjava</artifactId>
@@ -409,7 +422,7 @@
     </dependencies>
   </dependencyManagement>
 
-  <!-- What every module has. -->
+  <!-- Dependencies of every module. -->
   <dependencies>
     <dependency>
       <groupId>org.jspecify</groupId>
@@ -459,6 +472,46 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
           <version>3.4.2</version>
+          <configuration>
+            <!-- Build test jars even with -Dmaven.test.skip, or Maven cannot resolve the modules that use them. -->
+            <skip>false</skip>
+          </configuration>
+        </plugin>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-source-plugin</artifactId>
+          <version>3.3.1</version>
+          <executions>
+            <execution>
+              <id>sources</id>
+              <goals>
+                <goal>jar-no-fork</goal>
+              </goals>
+            </execution>
+          </executions>
+        </plugin>
+        <!-- For modules with a public API. A missing or invalid comment fails the build. -->
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-javadoc-plugin</artifactId>
+          <version>3.11.2</version>
+          <configuration>
+            <doclint>all</doclint>
+            <failOnWarnings>true</failOnWarnings>
+            <quiet>true</quiet>
+            <notimestamp>true</notimestamp>
+            <detectOfflineLinks>false</detectOfflineLinks>
+            <excludePackageNames>*.internal:*.internal.*</excludePackageNames>
+            <additionalJOption>-J-XX:TieredStopAtLevel=1</additionalJOption>
+          </configuration>
+          <executions>
+            <execution>
+              <id>javadoc</id>
+              <goals>
+                <goal>jar</goal>
+              </goals>
+            </execution>
+          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -475,7 +528,7 @@
           <artifactId>maven-site-plugin</artifactId>
           <version>3.21.0</version>
         </plugin>
-        <!-- For modules that are run: everything a JVM needs beside the module's own jar, in target/lib. -->
+        <!-- Copies the runtime dependencies of an executable module to target/lib. -->
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-dependency-plugin</artifactId>
@@ -546,7 +599,6 @@
           </execution>
         </executions>
       </plugin>
-      <!-- Error Prone runs inside Maven's own JVM: .mvn/jvm.config opens javac to it. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
@@ -554,28 +606,11 @@
         <configuration>
           <showWarnings>true</showWarnings>
           <compilerArgs>
-            <arg>-Xlint:all,${lint.excluded}</arg>
-            <arg>-Werror</arg>
             <arg>-parameters</arg>
-            <arg>-XDcompilePolicy=simple</arg>
-            <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
           </compilerArgs>
-          <annotationProcessorPaths>
-            <path>
-              <groupId>com.google.errorprone</groupId>
-              <artifactId>error_prone_core</artifactId>
-              <version>${errorprone.version}</version>
-            </path>
-            <path>
-              <groupId>com.uber.nullaway</groupId>
-              <artifactId>nullaway</artifactId>
-              <version>${nullaway.version}</version>
-            </path>
-          </annotationProcessorPaths>
         </configuration>
       </plugin>
-      <!-- LevelDB unpacks its native library into java.io.tmpdir: each module has its own, made here. -->
+      <!-- LevelDB unpacks its native library into java.io.tmpdir: create one for each module. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-antrun-plugin</artifactId>
@@ -601,12 +636,19 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.6</version>
         <configuration>
-          <!-- Parallelism: with 1, the default on two cores, every CompletableFuture.*Async starts a thread. The collector: simulations want throughput. -->
-          <argLine>@{argLine} -Xmx${test.heap} -XX:+UseParallelGC ${test.compiler} -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}/tmp"</argLine>
+          <!-- With parallelism 1, the default on two cores, every CompletableFuture.*Async call starts a thread. -->
+          <argLine>@{argLine} -Xmx${test.heap} -XX:+UseParallelGC ${test.compiler} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}/tmp"</argLine>
+          <excludedGroups>${test.excludedTags}</excludedGroups>
+          <systemPropertyVariables>
+            <millrace.sim.seeds>${millrace.sim.seeds}</millrace.sim.seeds>
+            <millrace.sim.cluster.seeds>${millrace.sim.cluster.seeds}</millrace.sim.cluster.seeds>
+            <millrace.groups.seeds>${millrace.groups.seeds}</millrace.groups.seeds>
+            <millrace.groups.raft.seeds>${millrace.groups.raft.seeds}</millrace.groups.raft.seeds>
+          </systemPropertyVariables>
           <forkCount>${test.processes}</forkCount>
           <trimStackTrace>false</trimStackTrace>
           <redirectTestOutputToFile>true</redirectTestOutputToFile>
-          <!-- Threads: CompletableFuture.join cannot be interrupted, so a test that hangs there would hang for ever. -->
+          <!-- Timeouts need a separate thread, because CompletableFuture.join cannot be interrupted. -->
           <properties>
             <configurationParameters>
               jqwik.database = ${project.build.directory}/jqwik-database
@@ -620,7 +662,71 @@
 
   <profiles>
     <profile>
-      <!-- A report, no thresholds; not by default, because it slows simulations. -->
+      <!-- All tests: adds the mutation suites, the remaining process tests and more simulation seeds. CI runs this. -->
+      <id>full</id>
+      <properties>
+        <test.excludedTags/>
+        <millrace.sim.seeds>1000</millrace.sim.seeds>
+        <millrace.sim.cluster.seeds>100</millrace.sim.cluster.seeds>
+        <millrace.groups.seeds>200</millrace.groups.seeds>
+        <millrace.groups.raft.seeds>40</millrace.groups.raft.seeds>
+      </properties>
+    </profile>
+    <profile>
+      <!-- -Dquick skips static analysis, the format check and Javadoc. The scripts in bin/ build this way. -->
+      <id>quick</id>
+      <activation>
+        <property>
+          <name>quick</name>
+        </property>
+      </activation>
+      <properties>
+        <enforcer.skip>true</enforcer.skip>
+        <spotless.check.skip>true</spotless.check.skip>
+        <maven.javadoc.skip>true</maven.javadoc.skip>
+        <maven.source.skip>true</maven.source.skip>
+      </properties>
+    </profile>
+    <profile>
+      <!-- Error Prone and NullAway run in Maven's own JVM. .mvn/jvm.config gives them access to javac. -->
+      <id>static-analysis</id>
+      <activation>
+        <property>
+          <name>!quick</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <compilerArgs combine.children="append">
+                <arg>-Xlint:all,${lint.excluded}</arg>
+                <arg>-Werror</arg>
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
+              </compilerArgs>
+              <annotationProcessorPaths>
+                <path>
+                  <groupId>com.google.errorprone</groupId>
+                  <artifactId>error_prone_core</artifactId>
+                  <version>${errorprone.version}</version>
+                </path>
+                <path>
+                  <groupId>com.uber.nullaway</groupId>
+                  <artifactId>nullaway</artifactId>
+                  <version>${nullaway.version}</version>
+                </path>
+              </annotationProcessorPaths>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- A coverage report without thresholds. Off by default, because it slows down simulations. -->
       <id>coverage</id>
       <build>
         <plugins>

@@ -11,7 +11,7 @@
   </parent>
   <artifactId>millrace-benchmarks</artifactId>
   <name>Millrace benchmarks</name>
-  <description>What bin/bench runs: whole clusters beside Kafka's and NATS's, and micro-benchmarks. No part of any build runs them.</description>
+  <description>The cluster benchmarks and micro-benchmarks of bin/bench. The build does not run them.</description>
 
   <dependencies>
     <dependency>
@@ -60,7 +60,7 @@
 
   <build>
     <plugins>
-      <!-- JMH writes the loops around what is measured: an annotation processor. -->
+      <!-- JMH's annotation processor generates the measurement loops. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>

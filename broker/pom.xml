@@ -11,12 +11,12 @@
   </parent>
   <artifactId>millrace-broker</artifactId>
   <name>Millrace broker</name>
-  <description>The broker process: front door, consumer groups, HTTP management.</description>
+  <description>The broker process: client API, consumer groups, HTTP management.</description>
 
   <properties>
-    <!-- The simulation of groups takes 12 s with the large compiler and 34 s without; nothing else here gains by leaving it out. -->
+    <!-- Keep C2 enabled: the group simulation takes 12 s with it and 34 s without. -->
     <test.compiler/>
-    <!-- Tests of brokers wait for timeouts much of the time. Not in one process: those of a class share a broker in static fields. -->
+    <!-- Broker tests mostly wait. They run in two processes, because a class shares its broker in static fields. -->
     <test.processes>2</test.processes>
   </properties>
 

@@ -43,7 +43,7 @@
       <artifactId>akka-slf4j_${scala.binary.version}</artifactId>
     </dependency>
     <dependency>
-      <groupId>org.fusesource.leveldbjni</groupId>
+      <groupId>io.github.tronprotocol</groupId>
       <artifactId>leveldbjni-all</artifactId>
     </dependency>
     <dependency>
@@ -79,7 +79,7 @@
 
   <build>
     <plugins>
-      <!-- The simulator, which bin/millrace simulate starts: nothing of it is in the production jar. -->
+      <!-- The Raft simulator is test code. The tests of other modules use it too. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-jar-plugin</artifactId>

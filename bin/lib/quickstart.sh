@@ -1,5 +1,5 @@
-# Sourced by bin/millrace: a cluster on this machine, a file through them and back.
-# shellcheck shell=bash disable=SC2154 # MILLRACE_HOME, JAVA, BROKER and CLI come from bin/millrace.
+# Sourced by bin/millrace: starts a local cluster, produces a file to it and consumes the file again.
+# shellcheck shell=bash disable=SC2154 # bin/millrace sets the variables that are not defined here.
 
 BROKERS_MAX=5
 TOPIC=quickstart
@@ -8,12 +8,13 @@ quickstart_usage() {
   cat <<EOF
 Usage: millrace quickstart [start|status|stop] [OPTION...]
 
-start (the default): starts brokers on 127.0.0.1, pipes a file through a replicated topic and prints what came
-back. Started again, it finds the data. 'stop' stops them and keeps the data; 'status' says what is running.
+start (the default)  Start brokers on 127.0.0.1, produce a file to a replicated topic and consume it again.
+status               Show the running brokers.
+stop                 Stop the brokers. The data is kept for the next start.
 
   --brokers N            1 to $BROKERS_MAX; default: as many as the data directory has, or 3. A larger N grows the cluster
-  --file FILE            the file to pipe through; default: README.md of Millrace
-  --data-dir DIR         where data, configuration and logs go; default: data in Millrace's directory
+  --file FILE            the file to produce; default: Millrace's README.md
+  --data-dir DIR         for data, configuration and logs; default: $STATE_DIR/data
   --base-port N          client ports N, N+1, ...; default: 9092      (\$MILLRACE_QUICKSTART_BASE_PORT)
   --http-base-port N     HTTP ports N, N+1, ...; default: 9192        (\$MILLRACE_QUICKSTART_HTTP_BASE_PORT)
   --cluster-base-port N  ports between brokers; default: 9292         (\$MILLRACE_QUICKSTART_CLUSTER_BASE_PORT)
@@ -26,7 +27,7 @@ usage_error() {
   exit 2
 }
 
-# --- What is where -----------------------------------------------------------------------------------------------------
+# --- Paths and ports ---------------------------------------------------------------------------------------------------
 
 client_port() { echo $((base_port + $1 - 1)); }
 http_port() { echo $((http_base_port + $1 - 1)); }
@@ -70,7 +71,7 @@ bootstrap() {
 
 # --- Processes ---------------------------------------------------------------------------------------------------------
 
-# Not by 'ps' if there is another way: small images have none, and it spells names by the locale.
+# Prefers /proc: small container images have no 'ps', and its output depends on the locale.
 command_of() {
   if [ -r "/proc/$1/cmdline" ]; then
     tr '\0' ' ' <"/proc/$1/cmdline"
@@ -79,7 +80,7 @@ command_of() {
   fi
 }
 
-# The pid of a broker that we started and that still runs: a pid may since belong to somebody else's process.
+# Prints the pid of a running broker. Checks the command line, because the pid may have been reused.
 running_pid() {
   local file pid
   file="$(pid_file "$1")"
@@ -104,7 +105,7 @@ port_is_taken() {
   (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null
 }
 
-# Before anything starts: three log files are a poor way to learn about a port.
+# Runs before any broker starts, so that a port conflict gives one clear error.
 check_ports() {
   local id failed=""
   for id in $BROKER_IDS; do
@@ -118,12 +119,12 @@ check_ports() {
 
 check_port() {
   if port_is_taken "$1"; then
-    echo "millrace: port $1 is taken by another program; $2 chooses others" >&2
+    echo "millrace: port $1 is in use by another program; choose other ports with $2" >&2
     return 1
   fi
 }
 
-# A string in HOCON.
+# Quotes a string for HOCON.
 quoted() {
   printf '"%s"' "$(printf '%s' "$1" | sed 's/[\\"]/\\&/g')"
 }
@@ -133,7 +134,7 @@ write_config() {
   for other in $BROKER_IDS; do seeds="$seeds, \"127.0.0.1:$(http_port "$other")\""; done
   mkdir -p "$(broker_dir "$id")"
   cat >"$(config_file "$id")" <<EOF
-# Written by 'millrace quickstart' at each start: change a copy, not this file.
+# 'millrace quickstart' overwrites this file at each start. Edit a copy.
 millrace {
   broker-id = $id
   data-dir = $(quoted "$(broker_dir "$id")/data")
@@ -147,19 +148,16 @@ millrace {
   }
   client { host = "127.0.0.1", port = $(client_port "$id") }
   http { host = "127.0.0.1", port = $(http_port "$id") }
-  # These brokers share a disk. Leave it out where each has its own.
-  raft.spare-followers = briefly
 }
 EOF
 }
 
-# Lets the JVM map the classes of a broker from a file (class data sharing, JEP 350) instead of loading and verifying them at
-# each start: three brokers on two cores are ready in 11 s instead of 18. Once for each build, a broker of its own
-# starts and stops to write it. A command asks it something, and writes another for all commands, which take 1.2 s instead of
-# 1.7 then. Whatever goes wrong here only leaves starts as slow as they were.
-make_archive() {
+# Creates class data sharing archives (JEP 350) once per build, by running a temporary broker and one command. With
+# them, three brokers on two cores are ready in 11 s instead of 18. A failure here only makes startup slower.
+create_archives() {
   [ "$(running_count)" -eq 0 ] || return 0
   if [ "$BROKER_ARCHIVE" -nt "$BROKER_JAR" ] && [ "$CLI_ARCHIVE" -nt "$CLI_JAR" ]; then return 0; fi
+  { mkdir -p "$ARCHIVE_DIR" && [ -w "$ARCHIVE_DIR" ]; } 2>/dev/null || return 0
   local dir pid waited=0
   dir="$(mktemp -d)"
   cat >"$dir/broker.conf" <<EOF
@@ -174,11 +172,11 @@ millrace {
   http { host = "127.0.0.1", port = $(http_port 1) }
 }
 EOF
-  echo "preparing for fast starts: half a minute, once for each build"
+  echo "creating class archives for faster startup (about 20 s, once per build)"
   "${BROKER[0]}" "-XX:ArchiveClassesAtExit=$dir/broker.jsa" "${ARCHIVE_LOG[@]}" "${BROKER[@]:1}" \
     --config "$dir/broker.conf" </dev/null >"$dir/console.log" 2>&1 &
   pid=$!
-  # Nobody else knows of this broker: who ends us ends it.
+  # This broker has no pid file, so it must not outlive the script.
   trap 'kill -KILL "$pid" 2>/dev/null || true; rm -rf "$dir"; exit 130' INT TERM HUP
   cli wait-ready --timeout 60s --broker "1,127.0.0.1:$(http_port 1),$pid" >/dev/null 2>&1 || true
   rm -f "$CLI_ARCHIVE"
@@ -202,15 +200,15 @@ EOF
 start_broker() {
   local id="$1"
   write_config "$id"
-  # In a subshell in the background, and its only process: it outlives this script and any hang-up of the terminal.
+  # The broker outlives this script and the terminal.
   nohup "${BROKER[@]}" --config "$(config_file "$id")" </dev/null >"$(console_file "$id")" 2>&1 &
   echo $! >"$(pid_file "$id")"
 }
 
-# Whoever does not want to wait does not want what was begun.
+# An interrupt during startup stops the brokers again.
 interrupted() {
   trap - INT TERM HUP
-  set +e # there may be no terminal any more to say it to
+  set +e # the terminal may be gone
   echo
   echo "interrupted"
   quickstart_stop
@@ -228,23 +226,23 @@ wait_until_ready() {
     local log
     log="$(log_file "$id")"
     [ -s "$log" ] || log="$(console_file "$id")"
-    echo "--- the end of $log" >&2
+    echo "--- last lines of $log" >&2
     tail -n 15 "$log" >&2 || true
   done
-  echo "millrace: the cluster is not ready; 'millrace quickstart stop --data-dir $data_dir' stops what runs" >&2
+  echo "millrace: the cluster is not ready; stop it with 'millrace quickstart stop --data-dir $data_dir'" >&2
   exit 1
 }
 
-# After SIGTERM. The time is bounded, and so is the harm: what was acknowledged is on disk.
-await_end() {
+# Waits for a broker to exit after SIGTERM, then kills it. That is safe, because acknowledged records are on disk.
+await_exit() {
   local id="$1" pid="$2" waited=0
-  # 35 s: a broker that leaves in order hands over first, and ends by itself after millrace.shutdown-timeout.
+  # 35 s: a broker first transfers leadership, and exits after millrace.shutdown-timeout at the latest.
   while [ "$waited" -lt 175 ] && running_pid "$id" >/dev/null; do
     sleep 0.2
     waited=$((waited + 1))
   done
   if running_pid "$id" >/dev/null; then
-    echo "broker $id does not stop: killing it"
+    echo "broker $id did not stop within 35 s; killing it"
     kill -KILL "$pid" 2>/dev/null || true
   fi
   rm -f "$(pid_file "$id")"
@@ -283,10 +281,11 @@ default_quickstart() {
   running_quickstarts | sed -n 1p
 }
 
-# Records this quickstart and drops stopped ones. In a read-only checkout, what_next prints --bootstrap instead.
+# Records this quickstart and drops stopped ones. If that fails, print_next_steps adds the addresses.
 record_quickstart() {
   local dirs
   dirs="$({ running_quickstarts && printf '%s\n' "$data_dir"; } | awk '!seen[$0]++')"
+  mkdir -p "$STATE_DIR" 2>/dev/null || true
   printf '%s\n' "$dirs" 2>/dev/null >"$QUICKSTARTS" || true
 }
 
@@ -299,13 +298,13 @@ end_offset() {
   cli topic describe "$TOPIC" --json | sed 's/.*"highWatermark":\([0-9]*\).*/\1/'
 }
 
-pipe_file() {
+round_trip_file() {
   local first count back
-  back="$data_dir/came-back.txt"
-  # Exactly what is written by this run, if the topic has older records: order and offsets are those of one partition.
+  back="$data_dir/consumed.txt"
+  # The topic may have records of earlier runs, so consume from its current end.
   first="$(end_offset)"
   if [ -z "$first" ]; then
-    # Its leader is not elected yet: after a restart with thousands of partitions it may be the last to get one.
+    # The partition has no leader yet. After a restart with thousands of partitions, it may be elected last.
     cli wait-leaders "$TOPIC"
     first="$(end_offset)"
   fi
@@ -321,27 +320,27 @@ pipe_file() {
   compare "$file" "$back"
 }
 
-# A last line without a line feed comes back with one, since each record is printed as a line.
+# The consumer ends every record with a line feed, so the comparison adds a missing one.
 with_last_line_feed() {
   cat "$1"
   [ ! -s "$1" ] || [ "$(tail -c 1 "$1" | wc -l)" -eq 1 ] || echo
 }
 
 compare() {
-  local sent came
+  local sent consumed
   sent="$(with_last_line_feed "$1" | sha256)"
-  came="$(sha256 <"$2")"
-  if [ "$sent" = "$came" ]; then
-    echo "came back identical: sha256 $came"
+  consumed="$(sha256 <"$2")"
+  if [ "$sent" = "$consumed" ]; then
+    echo "the consumed file is identical: sha256 $consumed"
   else
-    die "what came back differs: sha256 $came, sent $sent; it is in $2"
+    die "the consumed file $2 differs: sha256 $consumed, expected $sent"
   fi
 }
 
 # --- Commands ----------------------------------------------------------------------------------------------------------
 
 quickstart_start() {
-  if [ ! -f "$file" ] || [ ! -r "$file" ]; then usage_error "there is no file '$file' to read"; fi
+  if [ ! -f "$file" ] || [ ! -r "$file" ]; then usage_error "cannot read the file '$file'"; fi
   find_java
   build_if_needed
   broker_command
@@ -349,13 +348,13 @@ quickstart_start() {
   running="$(running_count)"
   voters="$(initial_voters)"
   check_ports
-  mkdir -p "$data_dir"
-  # As Java sees it, and the same for every way to say it: stop finds the processes by it.
+  mkdir -p "$data_dir" || die "cannot create $data_dir; choose another directory with --data-dir"
+  # Use the canonical path, because 'stop' finds the processes by it.
   data_dir="$(cd "$data_dir" && pwd -P)"
   if [ "$running" -eq "$brokers" ]; then
     echo "already running, with data in $data_dir"
   else
-    make_archive
+    create_archives
     echo "starting brokers on 127.0.0.1, with data in $data_dir"
     [ "$running" -gt 0 ] || trap interrupted INT TERM HUP
     for id in $BROKER_IDS; do
@@ -369,11 +368,11 @@ quickstart_start() {
     echo "topic '$TOPIC' exists, with the records of earlier runs"
     if [ "$existing" -lt 3 ] && [ "$brokers" -ge 3 ]; then make_fault_tolerant; fi
   else
-    # One partition, so that the file comes back in its order.
+    # One partition, so that the lines stay in order.
     cli topic create "$TOPIC" --partitions 1 --replication-factor "$(replication_factor)" --if-not-exists
   fi
-  pipe_file
-  what_next
+  round_trip_file
+  print_next_steps
 }
 
 # After growing to three brokers. The controller promotes voters by itself, but leaves users' topics as they are.
@@ -388,13 +387,13 @@ make_fault_tolerant() {
   cli cluster voters list
 }
 
-what_next() {
+print_next_steps() {
   local id option="" where="" ports="" millrace
   millrace="$(printf %q "$0")"
   if [ -n "${MILLRACE_BOOTSTRAP:-}" ] || [ "$(default_quickstart)" != "$data_dir" ]; then
     option=" --bootstrap $(bootstrap)"
   fi
-  [ "$data_dir" = "$MILLRACE_HOME/data" ] || where=" --data-dir $(printf %q "$data_dir")"
+  [ "$data_dir" = "$STATE_DIR/data" ] || where=" --data-dir $(printf %q "$data_dir")"
   [ "$base_port" = 9092 ] || ports=" --base-port $base_port"
   [ "$http_base_port" = 9192 ] || ports="$ports --http-base-port $http_base_port"
   [ "$cluster_base_port" = 9292 ] || ports="$ports --cluster-base-port $cluster_base_port"
@@ -421,7 +420,7 @@ EOF
 
 quickstart_stop() {
   local id pid running=""
-  # All at once: a broker that loses its peers one by one would spend its last seconds on elections.
+  # Stop all brokers at once. Otherwise the last ones would hold useless elections.
   for id in $BROKER_IDS; do
     if pid="$(running_pid "$id")"; then
       running="$running $id:$pid"
@@ -434,14 +433,14 @@ quickstart_stop() {
     echo "nothing is running"
     return 0
   }
-  for id in $running; do await_end "${id%%:*}" "${id#*:}"; done
-  echo "the data stays in $data_dir; 'millrace quickstart' finds it"
+  for id in $running; do await_exit "${id%%:*}" "${id#*:}"; done
+  echo "the data is kept in $data_dir"
 }
 
 quickstart_status() {
   local id pid arguments=()
   if [ "$(running_count)" -eq 0 ]; then
-    echo "nothing is running; 'millrace quickstart' starts"
+    echo "nothing is running; start a cluster with 'millrace quickstart'"
     return 1
   fi
   find_java
@@ -457,7 +456,7 @@ quickstart_status() {
   cli wait-ready --once "${arguments[@]}" && [ "$(running_count)" -eq "$brokers" ]
 }
 
-# From the file that the running broker was started with, which may have other ports than today's options.
+# Reads a port from a broker's configuration, which may differ from the current options.
 configured_port() {
   sed -n "s/^  $2 {.*port = \([0-9]*\).*/\1/p" "$(config_file "$1")"
 }
@@ -467,7 +466,7 @@ quickstart() {
   base_port="${MILLRACE_QUICKSTART_BASE_PORT:-9092}"
   http_base_port="${MILLRACE_QUICKSTART_HTTP_BASE_PORT:-9192}"
   cluster_base_port="${MILLRACE_QUICKSTART_CLUSTER_BASE_PORT:-9292}"
-  data_dir="${MILLRACE_QUICKSTART_DATA_DIR:-$MILLRACE_HOME/data}"
+  data_dir="${MILLRACE_QUICKSTART_DATA_DIR:-$STATE_DIR/data}"
   file="$MILLRACE_HOME/README.md"
   ready_timeout=120s
   brokers=""
@@ -492,7 +491,7 @@ quickstart() {
       --brokers | --file | --data-dir | --base-port | --http-base-port | --cluster-base-port | --timeout)
         [ $# -ge 2 ] || usage_error "$option needs a value"
         ;;
-      *) usage_error "'$option' is not known" ;;
+      *) usage_error "unknown option '$option'" ;;
     esac
     case "$option" in
       --brokers)

@@ -216,7 +216,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ActorSystem<Void> system = context.getSystem();
         this.cluster = Cluster.get(system);
 
-        links.relieveWith(system.scheduler());
+        
         context.spawn(ReplicationLinks.keeper(links.peers()), "replication-links");
         context.spawn(JoinWatch.of(system), "join-watch");
         context.spawn(SplitWatch.of(system, bootstrap, links.peers()), "split-watch");

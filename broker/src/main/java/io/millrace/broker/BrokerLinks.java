@@ -15,8 +15,6 @@ import java.util.function.Supplier;
 
 /** The ports that the broker looks after itself; all others are Akka's. */
 record BrokerLinks(PeerLinks peers, ClientLinks clients, ConnectionLimits limits) implements Closeable {
-    private static final Duration RELIEF_DELAY = Duration.ofMillis(20);
-
     /** @throws RefusedException if a port cannot be had */
     static BrokerLinks open(BrokerSettings settings, Supplier<String> clusterId) {
         ConnectionLimits limits =
@@ -28,21 +26,6 @@ record BrokerLinks(PeerLinks peers, ClientLinks clients, ConnectionLimits limits
             peers.close();
             throw e;
         }
-    }
-
-    /**
-     * From now on their threads may wait for the disk: others take their places if it takes long. The scheduler's thread looks itself, since it wakes as
-     * often anyway.
-     */
-    void relieveWith(Scheduler scheduler) {
-        scheduler.scheduleWithFixedDelay(
-                RELIEF_DELAY,
-                RELIEF_DELAY,
-                () -> {
-                    peers.relieve();
-                    clients.relieve();
-                },
-                ExecutionContexts.fromExecutor(Runnable::run));
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -38,6 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A broker's start, end and second start. */
+@Tag("slow")
 class BrokerLifeTest {
     @TempDir
     private Path directory = Path.of("unset");

@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.StatusRuntimeException;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A client that is gone in the middle of what it sends, or waits no longer. */
+@Tag("slow")
 class ClientGoneTest extends WithOneBroker {
     private static final int BATCHES = 200;
 

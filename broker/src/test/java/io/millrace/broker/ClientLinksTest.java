@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Timeout(120)
+@Tag("slow")
 class ClientLinksTest extends WithOneBroker {
     private static final int REQUEST_BYTES_MAX = 2 * MIB;
 

@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -37,6 +38,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Clients that ask for far more than a broker may keep for them, and never read an answer. */
 @Timeout(120)
+@Tag("slow")
 class ClientsThatTakeNothingTest {
     private static final int MIB = 1 << 20;
     private static final int ROOM = 8 * MIB;

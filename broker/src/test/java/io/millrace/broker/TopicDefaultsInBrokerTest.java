@@ -1,5 +1,6 @@
 package io.millrace.broker;
 
+import org.junit.jupiter.api.Tag;
 import static io.millrace.broker.WithOneBroker.batch;
 import static io.millrace.broker.WithOneBroker.batches;
 import static io.millrace.broker.WithOneBroker.fetch;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The broker's flush, compression and deduplication defaults, on a real broker. */
+@Tag("slow")
 class TopicDefaultsInBrokerTest {
     private static final Map<String, String> BUILT_IN = Map.of("flush.policy", "commit");
     /** Larger than max-decompressed-size, which limits only the batches that clients compress. */

@@ -39,12 +39,9 @@ final class Wires implements AutoCloseable {
     private static final Duration QUESTION_TIMEOUT = Duration.ofSeconds(10);
 
     /** A callback that blocks keeps the links waiting for one or two of these. */
-    private static final Duration RELIEF_INTERVAL = Duration.ofMillis(20);
 
     private final Executor executor;
-    private final InlineCallbacks callbacks;
     /** A thread of its own, which nothing of the application's can block. */
-    private final SystemTimers watch = new SystemTimers(Runnable::run);
 
     /** Since when nobody has answered at the port for links. */
     private final Map<HostPort, Long> silentSinceNanos = new ConcurrentHashMap<>();
@@ -55,9 +52,7 @@ final class Wires implements AutoCloseable {
     /** @param executor for what may block */
     Wires(Executor executor) {
         this.executor = executor;
-        this.callbacks = new InlineCallbacks(
-                executor, look -> watch.schedule(RELIEF_INTERVAL, look), this::relieve, System::nanoTime);
-    }
+        }
 
     /**
      * Opens the way for one stream; does not block.
@@ -130,7 +125,7 @@ final class Wires implements AutoCloseable {
             try {
                 LinkWire<M, A> link = new LinkWire<>(
                         running,
-                        callbacks,
+                        executor,
                         address,
                         where.getIdentity(),
                         name,
@@ -161,31 +156,23 @@ final class Wires implements AutoCloseable {
         }
         if (known == null) {
             try {
-                known = new ChannelLoop(callbacks, ChannelLoop.Tick.NONE, trouble -> LOG.atLevel(
+                known = new ChannelLoop( ChannelLoop.Tick.NONE, trouble -> LOG.atLevel(
                                 trouble instanceof Error ? Level.ERROR : Level.DEBUG)
                         .setCause(trouble)
                         .log("A connection ends"));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-            known.relieve(); // from now on it counts on being watched
-            known.start(ClientThreads.named("millrace-client-links"));
+            known.start("millrace-client-links");
             loop = known;
         }
         return known;
-    }
-
-    private synchronized void relieve() {
-        if (loop != null) {
-            loop.relieve();
-        }
     }
 
     /** Closes all links. */
     @Override
     public synchronized void close() {
         closed = true;
-        watch.close();
         if (loop != null) {
             loop.close();
         }

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -38,6 +39,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three broker processes, spoken to by hand: a plain gRPC client gets the same answers from the leader and from the others. */
+@Tag("slow")
 class AnyBrokerTest {
     private static final int BROKERS = 3;
     private static final int MIB = 1 << 20;

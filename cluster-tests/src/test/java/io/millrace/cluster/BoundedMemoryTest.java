@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A broker that runs out of memory ends at once ({@code -XX:+ExitOnOutOfMemoryError}): so it stays within its heap if it takes everything. */
+@Tag("slow")
 class BoundedMemoryTest {
     private static final int CLIENTS = 200;
     private static final int RECORDS = 4;

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -11,6 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A single broker with the default membership settings grows into a cluster that outlives it. */
+@Tag("slow")
 class ClusterGrowthTest {
     @SuppressWarnings("NullAway.Init") // Set by the test.
     private ProcessCluster cluster;

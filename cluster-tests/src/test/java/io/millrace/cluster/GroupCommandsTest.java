@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Groups from the command line, on a real broker: read, shown, moved and forgotten. {@code bin/chaos --consumers} does the rest. */
+@Tag("slow")
 class GroupCommandsTest {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int PARTITIONS = 2;

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.ManagedChannel;
@@ -26,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A group outlives the broker that coordinates it. */
+@Tag("slow")
 class GroupFailOverTest {
     private static final String GROUP = "orders-readers";
     private static final String TOPIC = "orders";

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Broker processes under the restrictions of hardened containers. */
 @EnabledOnOs(value = OS.LINUX, disabledReason = "needs prlimit and unshare")
+@Tag("slow")
 class HostileEnvironmentTest {
     private static final int IDLE_CONNECTIONS = 1_100;
 

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -12,6 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** How brokers bootstrap a cluster, stay in it and return to it, with real processes. */
 @Order(1) // it mostly waits for timeouts, so other tests can use the CPUs meanwhile
+@Tag("slow")
 class MembershipTest {
     /** Three times as long as the split brain resolver used to wait, and half as long as it waits now. */
     private static final Duration PAUSE = Duration.ofSeconds(15);

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -12,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Several people who want to move the same partition, and a drain that cannot go on: what the commands say. */
+@Tag("slow")
 class MovesThatMeetTest {
     /** As slowly as moves may be held back, they take many seconds to copy. */
     private static final int LINES = 20_000;

@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A broker that is told to stop; it logs JSON, on the console and into a file. */
+@Tag("slow")
 class OrderlyStopTest {
     private static final ObjectMapper JSON = new ObjectMapper();
 

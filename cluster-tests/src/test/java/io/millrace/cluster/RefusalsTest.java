@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -16,6 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Brokers that must not start. */
+@Tag("slow")
 class RefusalsTest {
     private static final int REFUSED = 1;
     private static final int WRONG_CONFIGURATION = 2;

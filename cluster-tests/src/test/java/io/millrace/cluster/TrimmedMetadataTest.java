@@ -1,5 +1,6 @@
 package io.millrace.cluster;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.ManagedChannel;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three broker processes whose metadata's log is short: one that lost it gets what the others have trimmed away. */
+@Tag("slow")
 class TrimmedMetadataTest {
     /** More than enough for a log that may have 4 KiB. */
     private static final int CHANGES = 30;

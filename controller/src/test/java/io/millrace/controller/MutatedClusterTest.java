@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.sim.MutatedSources;
@@ -10,6 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
 /** The simulation of the cluster finds mistakes in the code that it is there to test, within the seeds of {@link ClusterSimulationTest}. */
+@Tag("slow")
 class MutatedClusterTest {
     private static final long SEEDS = Long.getLong("millrace.sim.cluster.bugs.seeds", 100);
 

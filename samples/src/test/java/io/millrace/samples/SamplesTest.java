@@ -1,5 +1,6 @@
 package io.millrace.samples;
 
+import org.junit.jupiter.api.Tag;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
 import java.io.IOException;
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Each of them ends with an exception if it finds something that is not as it should be. */
 @Timeout(300)
 @ExtendWith(MillraceExtension.class)
+@Tag("slow")
 class SamplesTest {
     static List<String> samples() throws IOException {
         try (Stream<Path> sources = Files.list(Path.of("src/main/java/io/millrace/samples"))) {

@@ -1,5 +1,6 @@
 package io.millrace.testkit;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.Admin;
@@ -24,6 +25,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Java's consumer on real brokers. */
+@Tag("slow")
 class ConsumingTest {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 

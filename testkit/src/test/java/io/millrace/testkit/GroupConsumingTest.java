@@ -1,5 +1,6 @@
 package io.millrace.testkit;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.Admin;
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** Java's consumer in groups on real brokers. */
+@Tag("slow")
 class GroupConsumingTest {
     private static final long PATIENCE_SECONDS = 120;
     private static final String TOPIC = "orders";

@@ -1,5 +1,6 @@
 package io.millrace.testkit;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -35,6 +36,7 @@ import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
 /** Leaders of a real cluster, moved by itself and by hand, and replicas. */
+@Tag("slow")
 class LeaderBalanceTest {
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 12;

@@ -1,5 +1,6 @@
 package io.millrace.testkit;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -14,6 +15,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 /** A broker of a cluster that is told to stop. */
+@Tag("slow")
 class OrderlyStopTest {
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 12;

@@ -1,5 +1,6 @@
 package io.millrace.testkit;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -29,6 +30,7 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** A subscribed stream goes on though another broker leads; if the broker that serves it stops, another takes it up. */
+@Tag("slow")
 class StreamFailOverTest {
     private static final String TOPIC = "orders";
     private static final Duration PATIENCE = Duration.ofSeconds(60);

@@ -1,5 +1,6 @@
 package io.millrace.testkit;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** A client whose addresses lead to two clusters. */
 @Timeout(180)
+@Tag("slow")
 class TwoClustersTest {
     private static final int RECORDS = 20;
 

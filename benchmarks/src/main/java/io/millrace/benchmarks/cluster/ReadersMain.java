@@ -15,7 +15,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Several consumers, each with connections of its own, that read a whole topic at the same time: for {@code bin/measure readers}. */
+/** Several consumers, each with connections of its own, that read a whole topic at the same time: for {@code bin/bench scenarios readers}. */
 @Command(name = "readers", mixinStandardHelpOptions = true)
 public final class ReadersMain implements Callable<Integer> {
     private static final Duration PATIENCE = Duration.ofSeconds(60);

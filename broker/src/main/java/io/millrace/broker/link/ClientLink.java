@@ -1,6 +1,5 @@
 package io.millrace.broker.link;
 
-import io.millrace.partition.dispatch.LentThread;
 import io.millrace.protocol.link.ChannelLoop;
 import io.millrace.protocol.link.FrameAssembler;
 import io.millrace.protocol.link.FrameTaker;
@@ -29,8 +28,6 @@ final class ClientLink implements LinkChannel, FrameTaker {
     private static final int METHOD_BYTES_MAX = 100;
     /** As long as Akka gRPC waits for its clients. */
     private static final long STALLED_MILLIS = 300_000;
-    /** A larger request takes too long for the thread of all links, even if it has nothing else to do. */
-    private static final int QUICK_BYTES_MAX = 64 << 10;
 
     private final SocketChannel channel;
     private final ChannelLoop loop;
@@ -116,9 +113,6 @@ final class ClientLink implements LinkChannel, FrameTaker {
             pauseIfThereAreEnough();
             if (arrivals.getAndIncrement() == 0) {
                 executor.execute(this::serve);
-            }
-            if (frame.capacity() > QUICK_BYTES_MAX) {
-                LentThread.PASTIME.giveAway(); // it may be behind a small one that was left to this thread
             }
         }
     }

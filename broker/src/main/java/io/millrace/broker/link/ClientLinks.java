@@ -2,7 +2,6 @@ package io.millrace.broker.link;
 
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.data.RefusedException;
-import io.millrace.partition.dispatch.LentThread;
 import io.millrace.protocol.link.Acceptor;
 import io.millrace.protocol.link.ChannelLoop;
 import io.millrace.protocol.link.LinkChannel;
@@ -36,7 +35,7 @@ public final class ClientLinks implements Closeable {
     private ClientLinks(Acceptor door) throws IOException {
         this.door = door;
         this.loop = new ChannelLoop(
-                LentThread.PASTIME, new ChannelLoop.Tick(TICK_MILLIS, this::tick), trouble -> LOG.atLevel(
+                 new ChannelLoop.Tick(TICK_MILLIS, this::tick), trouble -> LOG.atLevel(
                                 trouble instanceof Error ? Level.ERROR : Level.DEBUG)
                         .setCause(trouble)
                         .log("A client's connection ends"));
@@ -76,7 +75,7 @@ public final class ClientLinks implements Closeable {
      */
     public void serve(LinkService service, Executor executor, int requestsMax) {
         door.open(loop, caller -> letIn(caller, service, executor, requestsMax));
-        loop.start(LentThread.named("client-links"));
+        loop.start("client-links");
     }
 
     private void letIn(SocketChannel caller, LinkService service, Executor executor, int requestsMax)
@@ -96,11 +95,6 @@ public final class ClientLinks implements Closeable {
         if (stopping && links.isEmpty()) {
             allEnded.complete(null);
         }
-    }
-
-    /** To be called every few milliseconds; see {@link ChannelLoop#relieve}. */
-    public void relieve() {
-        loop.relieve();
     }
 
     /** Where clients connect to. */

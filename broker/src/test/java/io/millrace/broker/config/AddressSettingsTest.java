@@ -1,5 +1,6 @@
 package io.millrace.broker.config;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
@@ -13,6 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Hosts and ports in the settings. */
+@Tag("slow")
 class AddressSettingsTest {
     private static final List<String> HOST_SETTINGS = List.of(
             "cluster.host",

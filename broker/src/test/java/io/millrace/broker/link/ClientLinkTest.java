@@ -2,7 +2,6 @@ package io.millrace.broker.link;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.dispatch.LentThread;
 import io.millrace.protocol.link.ChannelLoop;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -74,7 +73,7 @@ class ClientLinkTest {
     private long nowMillis = 1_000_000_000;
 
     ClientLinkTest() throws IOException {
-        loop = new ChannelLoop(LentThread.PASTIME, ChannelLoop.Tick.NONE, trouble -> {});
+        loop = new ChannelLoop( ChannelLoop.Tick.NONE, trouble -> {});
         try (ServerSocketChannel door = ServerSocketChannel.open()) {
             door.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             client = SocketChannel.open(door.getLocalAddress());
@@ -87,7 +86,7 @@ class ClientLinkTest {
 
     @BeforeEach
     void start() {
-        loop.start(Thread::new);
+        loop.start("test-loop");
     }
 
     @AfterEach

@@ -1,5 +1,6 @@
 package io.millrace.cluster.chaos;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.contentOf;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * that the controller runs on is killed in the middle of that; one is lost for good; then the majority of the metadata, and at last all
  * brokers but one. Records are written all the time but in the end.
  */
+@Tag("slow")
 class LostBrokersTest {
     private static final int PARTITIONS = 6;
     private static final int RECORDS_PER_SECOND = 200;

@@ -1,5 +1,6 @@
 package io.millrace.cluster.chaos;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.Consumer;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * All three brokers of a cluster are stopped and started again, one after the other, while records are written and read: the
  * restart that an operator does for a new version or a new setting.
  */
+@Tag("slow")
 class RollingRestartTest {
     private static final int PARTITIONS = 12;
     private static final int RECORDS_A_SECOND = 600;

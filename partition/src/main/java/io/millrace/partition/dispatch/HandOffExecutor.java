@@ -1,5 +1,6 @@
 package io.millrace.partition.dispatch;
 
+import scala.concurrent.BlockContext;
 import java.lang.Thread.UncaughtExceptionHandler;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,18 +15,19 @@ import scala.Function0;
 import scala.concurrent.CanAwait;
 
 /**
- * A {@link ForkJoinPool} whose threads go on themselves with what the present task has brought last, instead of waking another thread for it. A
- * record passes through half a dozen actors, each of which has nothing to do but to tell the next: so they take turns on one
- * thread. What a task brought before its last one is for the others. (Go's scheduler and Tokio's do the same, with one place for each thread.)
+ * A {@link ForkJoinPool} in which a worker runs the task that it submitted last itself, instead of waking another
+ * thread. A record passes through about six actors that each only send to the next one, so they run one after another
+ * on one thread. Tasks submitted earlier go to the pool. Go's scheduler ({@code runnext}) and Tokio's (the LIFO slot) do
+ * the same.
  *
- * <p>So do threads that have waited for a disk or for other brokers: those of an executor that blocks, and {@link LentThread}.
+ * <p>The workers of a blocking executor also run the non-blocking tasks that they submit.
  */
 final class HandOffExecutor extends AbstractExecutorService {
     private static final Logger LOG = LoggerFactory.getLogger(HandOffExecutor.class);
 
     private final ForkJoinPool pool;
     private final boolean blocks;
-    private final UncaughtExceptionHandler failures;
+    
 
     /**
      * Ready for tasks.
@@ -42,7 +44,7 @@ final class HandOffExecutor extends AbstractExecutorService {
             String name, int parallelism, boolean blocks, UncaughtExceptionHandler failures, Runnable beforeThread) {
         AtomicInteger number = new AtomicInteger();
         this.blocks = blocks;
-        this.failures = (thread, failure) -> withoutTurn(() -> failures.uncaughtException(thread, failure));
+        
         this.pool = new ForkJoinPool(
                 parallelism,
                 owner -> {
@@ -50,16 +52,16 @@ final class HandOffExecutor extends AbstractExecutorService {
                     return new Worker(
                             owner,
                             name + "-" + number.incrementAndGet(),
-                            new Turn((task, other) -> other == this || (blocks && !other.blocks)));
+                            new Turn(other -> other == this || (blocks && !other.blocks)));
                 },
-                this.failures,
+                (thread, failure) -> withoutTurn(() -> failures.uncaughtException(thread, failure)),
                 true);
     }
 
     /** What the task brings is not left to this thread. */
     private static void withoutTurn(Runnable task) {
-        if (Thread.currentThread() instanceof Turn.Holder here) {
-            here.turn().whileBlocked(() -> {
+        if (Thread.currentThread() instanceof Worker here) {
+            here.turn.whileBlocked(() -> {
                 task.run();
                 return true;
             });
@@ -70,15 +72,10 @@ final class HandOffExecutor extends AbstractExecutorService {
 
     @Override
     public void execute(Runnable task) {
-        if (!(Thread.currentThread() instanceof Turn.Holder here)
-                || !here.turn().take(task, this)) {
+        if (!(Thread.currentThread() instanceof Worker here)
+                || !here.turn.take(task, this)) {
             giveToOthers(task);
         }
-    }
-
-    /** A task of it that ran on a thread of somebody else. */
-    void failed(Throwable failure) {
-        failures.uncaughtException(Thread.currentThread(), failure);
     }
 
     boolean blocks() {
@@ -94,7 +91,7 @@ final class HandOffExecutor extends AbstractExecutorService {
         }
     }
 
-    private static final class Worker extends ForkJoinWorkerThread implements Turn.Holder {
+    private static final class Worker extends ForkJoinWorkerThread implements BlockContext {
         private final Turn turn;
 
         Worker(ForkJoinPool pool, String name, Turn turn) {
@@ -104,10 +101,7 @@ final class HandOffExecutor extends AbstractExecutorService {
             setDaemon(true);
         }
 
-        @Override
-        public Turn turn() {
-            return turn;
-        }
+        
 
         void run(Runnable first) {
             try {

@@ -1,6 +1,6 @@
 package io.millrace.partition.dispatch;
 
-import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import scala.concurrent.BlockContext;
@@ -12,11 +12,6 @@ import scala.concurrent.BlockContext;
  * <p>No other thread sees what waits here. So it is given to the others before a task blocks, if that is said as Scala and Akka do ({@code BlockContext}).
  */
 final class Turn {
-    /** A thread that has one. */
-    interface Holder extends BlockContext {
-        Turn turn();
-    }
-
     /** Room for one task, and whose it is. */
     private static final class Place {
         private @Nullable Runnable task;
@@ -40,22 +35,21 @@ final class Turn {
     /** Then what has waited elsewhere has its turn. */
     private static final int IN_A_ROW_MAX = 32;
 
-    private final BiPredicate<Runnable, HandOffExecutor> takes;
+    private final Predicate<HandOffExecutor> takes;
     private final Place next = new Place();
     /** Nobody else's task may be kept waiting by it. */
     private final Place waitsForDisk = new Place();
 
-    private @Nullable HandOffExecutor running;
     private boolean isBlocked;
 
-    /** @param takes which tasks, and of whom, this thread may run */
-    Turn(BiPredicate<Runnable, HandOffExecutor> takes) {
+    /** @param takes selects the executors whose tasks this thread may run */
+    Turn(Predicate<HandOffExecutor> takes) {
         this.takes = takes;
     }
 
     /** What was in its place before is for the others. Returns false if this thread cannot have the task. */
     boolean take(Runnable task, HandOffExecutor from) {
-        if (isBlocked || !takes.test(task, from)) {
+        if (isBlocked || !takes.test(from)) {
             return false;
         }
         (from.blocks() ? waitsForDisk : next).put(task, from);
@@ -69,7 +63,6 @@ final class Turn {
                 Place place = next.task != null ? next : waitsForDisk;
                 Runnable task = place.task;
                 place.task = null;
-                running = place.from;
                 if (task != null) {
                     task.run();
                 }
@@ -90,19 +83,11 @@ final class Turn {
         }
     }
 
-    /** What a task has thrown is told to whoever it came from. */
-    void failed(Throwable failure) {
-        HandOffExecutor executor = running;
-        if (executor != null) {
-            executor.failed(failure);
-        }
-    }
-
-    boolean hasTask() {
+    private boolean hasTask() {
         return next.task != null || waitsForDisk.task != null;
     }
 
-    void giveAway() {
+    private void giveAway() {
         next.giveAway();
         waitsForDisk.giveAway();
     }

@@ -1,6 +1,5 @@
 package io.millrace.partition.link;
 
-import io.millrace.partition.dispatch.LentThread;
 import io.millrace.protocol.link.Acceptor;
 import io.millrace.protocol.link.ChannelLoop;
 import io.millrace.protocol.link.LinkChannel;
@@ -115,17 +114,12 @@ public final class PeerLinks implements Links, Closeable {
         this.pace = pace;
         this.door = door;
         this.loop = new ChannelLoop(
-                LentThread.PASTIME, new ChannelLoop.Tick(pace.tickMillis(), this::lookAfterAll), trouble -> LOG.atLevel(
+                 new ChannelLoop.Tick(pace.tickMillis(), this::lookAfterAll), trouble -> LOG.atLevel(
                                 trouble instanceof Error ? Level.ERROR : Level.DEBUG)
                         .setCause(trouble)
                         .log("A link ends"));
         door.open(loop, this::letIn);
-        loop.start(LentThread.named("peer-links"));
-    }
-
-    /** To be called every few milliseconds; see {@link ChannelLoop#relieve}. */
-    public void relieve() {
-        loop.relieve();
+        loop.start("peer-links");
     }
 
     /** Where others connect to. */

@@ -49,29 +49,18 @@ class HandOffExecutorTest {
 
     /** Akka ends the process then: an actor that was left in the middle of something must not go on. */
     @Test
-    void whatATaskThrowsIsToldWhereverItRan() throws InterruptedException {
+    void exceptionOfTaskReachesTheHandler() throws InterruptedException {
         StackOverflowError own = new StackOverflowError();
         executor.execute(() -> {
             throw own;
         });
         assertThat(failures.take()).isSameAs(own);
-
-        StackOverflowError lent = new StackOverflowError();
-        LentThread.named("lent")
-                .newThread(() -> {
-                    executor.execute(() -> {
-                        throw lent;
-                    });
-                    LentThread.PASTIME.goOn(false);
-                })
-                .start();
-        assertThat(failures.take()).isSameAs(lent);
     }
 
     /** Akka's tells a logger, which is an actor, and the end of the process waits for that one. */
     @Test
     void whoHearsOfAFailureMayWaitForWhatHeBrings() throws InterruptedException {
-        CountDownLatch logged = new CountDownLatch(2);
+        CountDownLatch logged = new CountDownLatch(1);
         CompletableFuture<HandOffExecutor> own = new CompletableFuture<>();
         HandOffExecutor failing = new HandOffExecutor("failing", 2, false, (thread, failure) -> {
             CompletableFuture<Boolean> told = new CompletableFuture<>();
@@ -84,12 +73,6 @@ class HandOffExecutorTest {
             throw new StackOverflowError();
         };
         failing.execute(broken);
-        LentThread.named("lent")
-                .newThread(() -> {
-                    failing.execute(broken);
-                    LentThread.PASTIME.goOn(false);
-                })
-                .start();
         logged.await();
         failing.shutdownNow();
     }
@@ -218,14 +201,6 @@ class HandOffExecutorTest {
             executor.execute(() ->
                     disk.execute(() -> writer.complete(Thread.currentThread().getName())));
             assertThat(writer.join()).startsWith("disk-");
-
-            CompletableFuture<String> ofLent = new CompletableFuture<>();
-            Runnable work = () -> {
-                disk.execute(() -> ofLent.complete(Thread.currentThread().getName()));
-                LentThread.PASTIME.goOn(false);
-            };
-            LentThread.named("lent").newThread(work).start();
-            assertThat(ofLent.join()).startsWith("disk-");
         } finally {
             disk.shutdownNow();
         }
@@ -254,81 +229,5 @@ class HandOffExecutorTest {
         } finally {
             disk.shutdownNow();
         }
-    }
-
-    @Test
-    void aLentThreadThatHasTimeWritesALogItselfButReadsNone() {
-        ActorTestKit kit = ActorTestKit.create();
-        try {
-            DispatcherSelector dispatcher = DispatcherSelector.fromConfig("millrace.log-dispatcher");
-            Executor disk = kit.system().dispatchers().lookup(dispatcher);
-            ActorRef<CompletableFuture<Thread>> log = kit.spawn(
-                    Behaviors.receiveMessage(asked -> {
-                        asked.complete(Thread.currentThread());
-                        return Behaviors.same();
-                    }),
-                    dispatcher);
-            for (boolean hasTime : new boolean[] {true, false}) {
-                CompletableFuture<Thread> writer = new CompletableFuture<>();
-                CompletableFuture<Thread> reader = new CompletableFuture<>();
-                Thread lent = LentThread.named("lent").newThread(() -> {
-                    executor.execute(() -> {
-                        disk.execute(() -> reader.complete(Thread.currentThread()));
-                        log.tell(writer);
-                    });
-                    LentThread.PASTIME.goOn(hasTime);
-                });
-                lent.start();
-                assertThat(writer.join() == lent).isEqualTo(hasTime);
-                assertThat(reader.join()).isNotSameAs(lent);
-            }
-        } finally {
-            kit.shutdownTestKit();
-        }
-    }
-
-    @Test
-    void aLentThreadGoesOnWithWhatItHasBroughtWhenItSaysSo() {
-        CompletableFuture<Thread> brought = new CompletableFuture<>();
-        CompletableFuture<Thread> next = new CompletableFuture<>();
-        AtomicBoolean early = new AtomicBoolean();
-        Thread lent = LentThread.named("lent").newThread(() -> {
-            executor.execute(() -> {
-                brought.complete(Thread.currentThread());
-                executor.execute(() -> next.complete(Thread.currentThread()));
-            });
-            early.set(brought.isDone());
-            LentThread.PASTIME.goOn(false);
-        });
-        lent.start();
-        assertThat(brought.join()).isSameAs(lent).isSameAs(next.join());
-        assertThat(early).isFalse();
-    }
-
-    @Test
-    void aLentThreadThatBlocksGivesAwayWhatItHasBrought() {
-        CompletableFuture<String> answer = new CompletableFuture<>();
-        CompletableFuture<String> heard = new CompletableFuture<>();
-        LentThread.named("lent")
-                .newThread(() -> {
-                    executor.execute(() -> answer.complete("here"));
-                    try {
-                        heard.complete(Await.result(FutureConverters.asScala(answer), Duration.Inf()));
-                    } catch (Exception e) {
-                        heard.completeExceptionally(e);
-                    }
-                })
-                .start();
-        assertThat(heard.join()).isEqualTo("here");
-    }
-
-    /** As a connection that ends with its loop, and says so to an actor: the actor never ran again, and with it the broker never stopped. */
-    @Test
-    void whatALentThreadBringsAtItsVeryEndIsDoneByOthers() {
-        CompletableFuture<Thread> brought = new CompletableFuture<>();
-        Thread lent = LentThread.named("lent")
-                .newThread(() -> executor.execute(() -> brought.complete(Thread.currentThread())));
-        lent.start();
-        assertThat(brought.join()).isNotSameAs(lent);
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.partition.log;
 
+import org.junit.jupiter.api.Tag;
 import static io.millrace.partition.log.LogFixtures.data;
 import static io.millrace.partition.log.LogFixtures.open;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -21,6 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Large writes are widened to whole blocks: they write the end of the entry before them again, which may be durable, and be read just then. */
+@Tag("slow")
 class LargeWritesTest {
     private static final LogSettings SETTINGS = new LogSettings(5 << 20, 64 << 10, 1 << 20);
 

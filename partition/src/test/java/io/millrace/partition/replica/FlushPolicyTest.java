@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** A partition whose records count before they are on disk: what it loses, when, and what it does not. */
+@Tag("slow")
 class FlushPolicyTest {
     private static final ActorTestKit KIT = ActorTestKit.create("flushes", ReplicaGroup.CONFIG);
 

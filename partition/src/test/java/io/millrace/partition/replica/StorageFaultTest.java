@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.event.Level;
 
 /** A partition of three whose disks fail, fill up or hang, one at a time. */
+@Tag("slow")
 class StorageFaultTest {
     private static final ActorTestKit KIT = ActorTestKit.create("faults", ReplicaGroup.CONFIG);
     /** Nobody stands for election only because this machine is busy. */

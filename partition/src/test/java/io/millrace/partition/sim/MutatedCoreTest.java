@@ -1,5 +1,6 @@
 package io.millrace.partition.sim;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.sim.MutatedSources.Patch;
@@ -14,6 +15,7 @@ import org.junit.jupiter.params.provider.FieldSource;
  * The simulator finds mistakes in the code that it is there to test: each bug is a line of the real core, log or state
  * changed to what somebody might well have written. {@code docs/simulation.md} has the table.
  */
+@Tag("slow")
 class MutatedCoreTest {
     private static final int STEPS = 4_000;
 

@@ -1,5 +1,6 @@
 package io.millrace.partition.sim;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.raft.Configuration;
@@ -31,6 +32,7 @@ import org.junit.jupiter.params.provider.FieldSource;
  * The simulator finds what it is there to find. Every bug is one that somebody has shipped. Each is hunted twice: with all
  * checks, and with only those that a user would notice, so that the checks of last resort are tried as well.
  */
+@Tag("slow")
 class PlantedBugsTest {
     private static final int EVENTS = 4_000;
     private static final int SEEDS = Integer.getInteger("millrace.sim.bugs.seeds", 1_000);

@@ -1,5 +1,6 @@
 package io.millrace.partition.sim;
 
+import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.Map;
@@ -10,6 +11,7 @@ import org.junit.jupiter.api.Test;
  * Groups whose records count before they are forced (decision 013), on machines that lose power: at most a minority of the voters is away,
  * or has less than it confirmed, at a time; and who comes back finds that the others have elected. Then all holds that holds of forced records.
  */
+@Tag("slow")
 class UnforcedRecordsTest {
     private static final long SEEDS = 150;
     private static final long EVENTS = 10_000;

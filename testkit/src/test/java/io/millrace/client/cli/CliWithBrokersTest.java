@@ -1,5 +1,6 @@
 package io.millrace.client.cli;
 
+import org.junit.jupiter.api.Tag;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -33,6 +34,7 @@ import picocli.CommandLine;
 /** The CLI, the HTTP API and the Java client against one in-process cluster of three brokers. */
 @Timeout(180)
 @SuppressWarnings("NullAway.Init") // Set before all tests.
+@Tag("slow")
 class CliWithBrokersTest {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final HttpClient HTTP = HttpClient.newHttpClient();

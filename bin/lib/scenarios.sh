@@ -1,47 +1,41 @@
-#!/usr/bin/env bash
-# Measures a quickstart cluster of its own, on this machine, and prints the median and the range of each figure;
-# docs/measurements.md has results. Not a test: what it prints depends on the machine and on what else runs there.
-set -euo pipefail
-cd "$(dirname "$0")/.."
+# Sourced by bin/bench: measures operational scenarios on a temporary quickstart cluster, and prints the median and
+# range of each figure. Linux only.
+# shellcheck shell=bash disable=SC2154 # bin/bench sets java.
 
 usage() {
   cat <<'TEXT'
-Usage: bin/measure [SECTION...] [--runs N] [--seconds N] [--kills N] [--partitions N] [--mebibytes N]
+Usage: bin/bench scenarios [SCENARIO...] [--runs N] [--kills N] [--partitions N] [--mebibytes N]
 
-Sections; all but idle, rebuild and readers if none is named:
-  start        three brokers from start to all ready
-  throughput   acknowledged records a second, 1 and 12 partitions
-  latency      due to acknowledged, at 1,000 records a second
-  failover     longest gap in acknowledgements around kill -9 of the leader
-  idle         processor time and heap of three brokers with --partitions that sleep (needs the JDK's jcmd)
-  rebuild      how long a replica takes to get back --mebibytes that its broker has lost
-  readers      load of a leader when six consumers read --mebibytes from it, and when they read from its followers
-               (needs 'bin/bench', for its jar)
+Scenarios (default: start and failover):
+  start        time until three brokers are ready
+  failover     longest gap in acknowledgements when the leader is killed with kill -9
+  idle         CPU time and heap of three brokers with --partitions idle partitions (needs jcmd from the JDK)
+  rebuild      time to rebuild a lost replica of --mebibytes
+  readers      load on a leader while six consumers read --mebibytes from it, or from its followers
 
-  --runs N         of start, throughput, latency, rebuild and readers; 3
-  --seconds N      of each run of throughput and latency; 20
-  --kills N        of failover; 5
-  --partitions N   of idle; 1000
-  --mebibytes N    of rebuild and readers; 1024
+  --runs N         runs of start, rebuild and readers; default: 3
+  --kills N        runs of failover; default: 5
+  --partitions N   default: 1000
+  --mebibytes N    default: 1024
 TEXT
 }
 
-runs=3 kills=5 seconds=20 partitions=1000 mebibytes=1024 sections=()
+runs=3 kills=5 partitions=1000 mebibytes=1024 scenarios=()
 while [ $# -gt 0 ]; do
   case "$1" in
-    --runs | --kills | --seconds | --partitions | --mebibytes)
+    --runs | --kills | --partitions | --mebibytes)
       case "${2:-}" in
-        '' | *[!0-9]*) echo "measure: $1 needs a number" >&2 && exit 2 ;;
+        '' | *[!0-9]*) echo "bench: $1 needs a number" >&2 && exit 2 ;;
       esac
       printf -v "${1#--}" %s "$2"
       shift 2
       ;;
-    start | throughput | latency | failover | idle | rebuild | readers) sections+=("$1") && shift ;;
+    start | failover | idle | rebuild | readers) scenarios+=("$1") && shift ;;
     -h | --help) usage && exit 0 ;;
     *) usage >&2 && exit 2 ;;
   esac
 done
-[ ${#sections[@]} -gt 0 ] || sections=(start throughput latency failover)
+[ ${#scenarios[@]} -gt 0 ] || scenarios=(start failover)
 
 data="$(mktemp -d)"
 base=9392 http=9492 cluster=9592
@@ -51,7 +45,7 @@ quickstart() {
 trap 'quickstart stop >/dev/null 2>&1 || true; rm -rf "$data"' EXIT
 export MILLRACE_BOOTSTRAP="127.0.0.1:$base,127.0.0.1:$((base + 1)),127.0.0.1:$((base + 2))"
 
-# Numbers on stdin, one a line: their median and range.
+# Prints the median and range of the numbers on stdin.
 spread() {
   sort -n | awk -v what="$1" '{ v[NR] = $1 }
     END { m = NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2
@@ -59,7 +53,7 @@ spread() {
 }
 field() { sed "s/.*\"$1\":\([0-9.]*\).*/\1/"; }
 pid_of() { cat "$data/broker-$1/broker.pid"; }
-# A page of the first broker whose HTTP port is given, in one line.
+# Prints the response of an HTTP API path on one line. The arguments are the port and the path.
 page() { curl -s -m 10 "http://127.0.0.1:$1/api/v1/$2" | tr -d ' \n'; }
 leader_of() { bin/millrace topic describe "$1" --json | sed 's/.*"leader":\([0-9]*\).*/\1/'; }
 
@@ -72,29 +66,8 @@ start() {
   quickstart >/dev/null 2>&1
 }
 
-throughput() {
-  for count in 1 12; do
-    bin/millrace topic create "load$count" --partitions $count --replication-factor 3 >/dev/null
-    bin/millrace bench "load$count" --warm-up 20s --duration 1s >/dev/null
-    for _ in $(seq "$runs"); do
-      bin/millrace bench "load$count" --warm-up 5s --duration "${seconds}s" --json
-    done | field recordsPerSecond | spread "acknowledged 1 KiB records/s, $count partitions, RF 3, fsync"
-  done
-}
-
-paced_topic() { bin/millrace topic create paced --replication-factor 3 --if-not-exists >/dev/null; }
-
-latency() {
-  paced_topic
-  for _ in $(seq "$runs"); do
-    bin/millrace bench paced --rate 1000 --warm-up 5s --duration "${seconds}s" --json
-  done >"$data/paced.json"
-  field ackP50Millis <"$data/paced.json" | spread "due to acknowledged at 1,000 records/s of 1 KiB, p50, ms"
-  field ackP99Millis <"$data/paced.json" | spread "the same, p99, ms"
-}
-
 failover() {
-  paced_topic
+  bin/millrace topic create paced --replication-factor 3 --if-not-exists >/dev/null
   for _ in $(seq "$kills"); do
     leader="$(leader_of paced)"
     bin/millrace bench paced --rate 1000 --warm-up 3s --duration 15s --json >"$data/kill.json" &
@@ -103,13 +76,13 @@ failover() {
     kill -KILL "$(pid_of "$leader")"
     wait "$bench"
     cat "$data/kill.json"
-    quickstart >/dev/null 2>&1 # starts the one that is missing
+    quickstart >/dev/null 2>&1 # restarts the killed broker
   done | field longestGapMillis | spread "longest gap in acknowledgements around kill -9 of the leader, ms"
 }
 
-# Hundredths of a second of processor time that the three brokers have used.
+# The CPU time of all brokers, in hundredths of a second.
 used() { for id in 1 2 3; do awk '{ print $14 + $15 }' "/proc/$(pid_of $id)/stat"; done | awk '{ s += $1 } END { print s }'; }
-# Bytes of live objects in the three heaps; collects garbage.
+# The bytes of live objects in all heaps. Triggers a garbage collection.
 live() { for id in 1 2 3; do jcmd "$(pid_of $id)" GC.class_histogram | tail -n 1; done | awk '{ s += $3 } END { print s }'; }
 over_a_minute() {
   local before
@@ -119,15 +92,15 @@ over_a_minute() {
 }
 
 idle() {
-  sleep 30 # what the start left behind, and compilation
+  sleep 30 # lets startup work and JIT compilation finish
   local bytes cpu began led
   cpu="$(over_a_minute)" bytes="$(live)" began="$(date +%s)"
-  echo "processor time of three brokers without partitions of their own   $cpu % of one processor"
+  echo "CPU time of three brokers without partitions   $cpu % of one core"
   bin/millrace topic create idle --partitions "$partitions" --replication-factor 3 --timeout 5m >/dev/null
   until led="$(page $http topics/idle | grep -o '"leader":[0-9]' | wc -l)" && [ "$led" -eq "$partitions" ]; do sleep 1; done
-  echo "$partitions partitions created, and led, after   $(($(date +%s) - began)) s"
-  sleep 240 # until all are asleep, and the compiler has done what it had to
-  echo "processor time of three brokers, $partitions partitions, RF 3   $(over_a_minute) % of one processor"
+  echo "$partitions partitions have leaders after   $(($(date +%s) - began)) s"
+  sleep 240 # lets the partitions quiesce and JIT compilation finish
+  echo "CPU time of three brokers, $partitions partitions, RF 3   $(over_a_minute) % of one core"
   echo "live heap for each idle replica   $(awk -v b="$(($(live) - bytes))" -v n="$((3 * partitions))" \
     'BEGIN { printf "%.1f", b / n / 1024 }') KiB"
 }
@@ -148,10 +121,10 @@ rebuild() {
     until page $port topics/rebuild/partitions/0 |
       grep -q "\"brokerId\":$follower,\"voter\":true,\"matchIndex\":[1-9][0-9]*,\"lagEntries\":0,"; do sleep 0.2; done
     awk -v a="$began" -v b="$(date +%s.%N)" 'BEGIN { printf "%.1f\n", b - a }'
-  done | spread "a replica of $mebibytes MiB that was wiped, from its broker's start to a voter again, s"
+  done | spread "from broker start until a wiped replica of $mebibytes MiB is a voter, s"
 }
 
-# Hundredths of a second of processor time that one broker has used.
+# The CPU time of one broker, in hundredths of a second.
 used_by() { awk '{ print $14 + $15 }' "/proc/$(pid_of "$1")/stat"; }
 # Bytes of records that clients have read through one broker.
 read_through() {
@@ -166,26 +139,26 @@ readers() {
   done
   local leader how cpu bytes seconds
   leader="$(leader_of readers)"
-  # By turns, and the first of each not counted: compilers and caches are cold.
+  # Alternate the two modes. The first run of each is a warm-up.
   for run in $(seq 0 "$runs"); do
     for how in '' --any-replica; do
       cpu="$(used_by "$leader")" bytes="$(read_through "$leader")"
-      seconds="$("${JAVA_HOME:+$JAVA_HOME/bin/}java" -Xmx1g -cp 'benchmarks/target/millrace-benchmarks.jar:benchmarks/target/lib/*' \
+      seconds="$("${java[@]}" -Xmx1g \
         io.millrace.benchmarks.cluster.ReadersMain --bootstrap "$MILLRACE_BOOTSTRAP" --topic readers \
         --records $((mebibytes * 1000)) $how)"
       [ "$run" -eq 0 ] || echo "$seconds $(($(used_by "$leader") - cpu)) $(($(read_through "$leader") - bytes))" \
         >>"$data/readers$how"
     done
   done
-  [ "$(leader_of readers)" = "$leader" ] || echo "measure: another broker leads by now: the figures mean nothing" >&2
+  [ "$(leader_of readers)" = "$leader" ] || echo "bench: the leader changed during the run; the figures are invalid" >&2
   for how in '' --any-replica; do
     local of="six consumers of the leader"
     [ -z "$how" ] || of="six consumers of followers"
-    awk '{ print $2 / 100 }' "$data/readers$how" | spread "$of: the leader's processor time, s"
+    awk '{ print $2 / 100 }' "$data/readers$how" | spread "$of: the leader's CPU time, s"
     awk '{ print $3 / 1048576 }' "$data/readers$how" | spread "$of: records read through the leader, MiB"
     awk '{ print $1 }' "$data/readers$how" | spread "$of: until all had read everything, s"
   done
 }
 
-quickstart >/dev/null 2>&1 # builds, and writes the class archive
-for section in "${sections[@]}"; do $section; done
+quickstart >/dev/null 2>&1 # also creates the class archives
+for scenario in "${scenarios[@]}"; do $scenario; done

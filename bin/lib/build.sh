@@ -1,0 +1,68 @@
+# Builds the parts of a source checkout that a script needs, without static analysis. Sourced by the scripts in bin/.
+# shellcheck shell=bash disable=SC2154 # The caller sets MILLRACE_HOME.
+
+# Whether any of the other paths has a file that is newer than the first path, or the first path is missing.
+is_stale() {
+  local output="$1"
+  shift
+  [ ! -e "$output" ] || [ -n "$(find "$@" -type f -newer "$output" -print 2>/dev/null | head -n 1)" ]
+}
+
+# maven_package STAMP MODULES [OPTION...] packages the modules and their dependencies, and prints progress to stderr.
+maven_package() {
+  local stamp="$1" modules="$2" log="$MILLRACE_HOME/target/build.log" jar
+  shift 2
+  if ! command -v mvn >/dev/null; then
+    echo "millrace: the sources must be built, but 'mvn' was not found: install Maven 3.8 or later" >&2
+    exit 1
+  fi
+  echo "millrace: building $modules; this takes about a minute, and longer if Maven has to download dependencies" >&2
+  mkdir -p "$MILLRACE_HOME/target"
+  # The stamp gets the start time of the build, so that an edit during the build counts as newer.
+  : >"$stamp.started"
+  # Maven overwrites jars in place. Replace them with copies first, so that running brokers keep their files.
+  for jar in "$MILLRACE_HOME"/*/target/millrace-*.jar "$MILLRACE_HOME"/*/target/lib/millrace-*.jar; do
+    if [ -f "$jar" ]; then cp -p "$jar" "$jar.copy" && mv "$jar.copy" "$jar"; fi
+  done
+  if ! (cd "$MILLRACE_HOME" && mvn -B -Dstyle.color=never -Dquick "$@" -pl "$modules" -am package 2>&1) |
+    tee "$log" | print_build_progress >&2; then
+    grep -m 30 'ERROR' "$log" >&2 || tail -n 30 "$log" >&2
+    echo "millrace: the build failed; the full output is in $log" >&2
+    exit 1
+  fi
+  mv "$stamp.started" "$stamp"
+}
+
+print_build_progress() {
+  local line downloads=0 started=$SECONDS module='Building Millrace ([a-z ]+) [0-9].*(\[[0-9/]+\])'
+  while IFS= read -r line; do
+    if [[ $line =~ $module ]]; then
+      printf '%5d s  %s %s\n' $((SECONDS - started)) "${BASH_REMATCH[2]}" "${BASH_REMATCH[1]}"
+    elif [[ $line == *"Downloaded from"* ]] && [ $((++downloads % 100)) -eq 0 ]; then
+      printf '%5d s  %d files downloaded\n' $((SECONDS - started)) "$downloads"
+    fi
+  done
+}
+
+# Builds the broker and the CLI, unless they were built after the last change, by this script or by 'mvn package'.
+build_broker_and_cli() {
+  local module stamp="$MILLRACE_HOME/target/millrace-built" sources=("$MILLRACE_HOME/pom.xml")
+  local broker="$MILLRACE_HOME/broker/target/millrace-broker.jar" cli="$MILLRACE_HOME/cli/target/millrace-cli.jar"
+  for module in protocol partition controller broker client cli; do
+    sources+=("$MILLRACE_HOME/$module/pom.xml" "$MILLRACE_HOME/$module/src/main")
+  done
+  if [ -f "$broker" ] && [ -d "${broker%/*}/lib" ] && [ -f "$cli" ] && [ -d "${cli%/*}/lib" ]; then
+    is_stale "$stamp" "${sources[@]}" || return 0
+    is_stale "$broker" "${sources[@]}" || is_stale "$cli" "${sources[@]}" || return 0
+  fi
+  maven_package "$stamp" broker,cli -Dmaven.test.skip
+}
+
+# Compiles the test classes of a module if they are missing or out of date.
+build_test_classes() {
+  local classes="$MILLRACE_HOME/$1/target/test-classes" stamp="$MILLRACE_HOME/target/millrace-built-$1"
+  local sources=("$MILLRACE_HOME"/*/src/main "$MILLRACE_HOME/$1/src/test")
+  if [ ! -d "$classes/io" ] || { is_stale "$stamp" "${sources[@]}" && is_stale "$classes/io" "${sources[@]}"; }; then
+    maven_package "$stamp" "$1" -DskipTests
+  fi
+}
