@@ -108,7 +108,8 @@ public final class Broker implements AutoCloseable {
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
             BootstrapService bootstrap = new BootstrapService(settings, directory);
             ActorSystem<?> system = ActorSystem.create(
-                    BrokerGuardian.create(settings, directory, links, bootstrap, readiness, management, metrics),
+                    BrokerGuardian.create(
+                            new BrokerResources(settings, directory, links, bootstrap, readiness, management, metrics)),
                     settings.cluster().name(),
                     ActorSystemSetup.create(
                             BootstrapSetup.create(ReplicationLinks.withRole(settings, links.peers())),

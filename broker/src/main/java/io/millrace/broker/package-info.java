@@ -1,27 +1,28 @@
 /**
- * The broker process.
+ * The broker process. This package holds only its lifecycle and wiring, and no other package of the module imports it.
  *
  * <pre>
- *  Main ── command line, exit codes
- *   └ Broker ── data directory locked, ports free, then one actor system
- *      └ BrokerGuardian ── puts it together; Readiness says what is missing
- *         ├ membership  finds the cluster, or founds it, and stays in it
- *         ├ routing     who leads each partition, and requests on their way
- *         ├ grpc, link  clients
- *         ├ group       consumer groups and their coordinators
- *         ├ management  people, over HTTP
- *         ├ health, metrics, load, logging   what they, and the controller, are told
- *         ├ config, data, disk   settings, the data directory, and how much room there is
- *         ├ Registrar   introduces this broker to the controller
- *         ├ Replicas, ReplicaManager   run what the metadata gives this broker, delete what is gone
- *         └ the controller, if it is this broker's turn
+ *  Main                      command line, exit codes, restarts
+ *   └ Broker                 locks the data directory, checks the ports, starts the actor system
+ *      └ BrokerGuardian      startup sequence: join, catch up on the metadata, register, serve
+ *         ├ CoreServices     membership, coordinators, replicas, controller
+ *         └ RequestServices  routers, health checks, metrics, listener backends
  * </pre>
  *
- * <p>A start: joined to the cluster → metadata caught up → registered → ready. Each step may take as long as it has to;
- * {@code /ready} says which one it is at. Whatever must not be – another broker's directory, a number used twice – ends the
- * process with a sentence that says what to change.
+ * <ul>
+ *   <li>{@code listener}: the gRPC, native and HTTP protocols
+ *   <li>{@code api}: errors and readiness, which all listeners share
+ *   <li>{@code coordinator}: consumer groups
+ *   <li>{@code routing}: finds a partition's leader and forwards requests to it
+ *   <li>{@code replicas}: runs the replicas that the metadata assigns to this broker
+ *   <li>{@code cluster}: cluster membership, and the clients of the controller
+ *   <li>{@code storage}, {@code config}: the data directory, free disk space and settings
+ *   <li>{@code observability}: health checks, metrics and logging
+ * </ul>
  *
- * <p>{@link io.millrace.broker.Failure} names all that can be wrong with a request, for gRPC and HTTP alike.
+ * <p>The startup steps have no overall timeout; {@code /ready} reports which of them are missing. A fatal conflict,
+ * such as another broker's data directory or a duplicate broker id, ends the process with a message that says what to
+ * change.
  */
 @NullMarked
 package io.millrace.broker;

@@ -11,143 +11,78 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.controller.balance.Situation;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.partition.replica.PeerRouter;
 import java.time.Clock;
-import java.time.Duration;
-import java.time.Instant;
-import java.util.ArrayDeque;
-import java.util.Collections;
-import java.util.Deque;
-import java.util.List;
-import java.util.NavigableSet;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
- * The cluster's controller: takes requests one by one, lets {@link ControllerDecisions} decide, gets the decision
- * committed, and tells the asker.
+ * The cluster's controller actor. It takes one request at a time, lets {@link ControllerDecisions} decide, commits the
+ * resulting command to the metadata log, and responds. When no request is waiting, it makes the automatic changes of
+ * {@link AutoChangeScheduler}.
  *
- * <pre>
- *            own claim applied               another epoch rules
- *  CLAIMING ──────────────────▶ RULING ───────────────────────────▶ DEPOSED
- *     ▲  │ ▲                                                           │
- *     │  └─┘ no leader, no answer, or somebody else was faster:        │
- *     │      again after a while                                       │
- *     └────────────────────────────────────────────────────────────────┘
- *        a pause, long enough for the other one to prove itself
- * </pre>
- *
- * <p>Requests that come while it is claiming wait; a deposed controller refuses them. A deposed controller does not end, as
- * Cluster Singleton would not start another: if after the pause it still runs, the cluster has no other, and it claims
- * again.
+ * <p>It decides only while it holds the controller epoch ({@link EpochClaim}), no other proposal is in flight, and the
+ * local metadata includes all of its earlier decisions. Requests wait in the {@link RequestQueue} while the controller
+ * is claiming an epoch, and are rejected while it is deposed.
  */
 public final class Controller extends AbstractBehavior<ControllerCommand> {
-
-    private enum Phase {
-        CLAIMING,
-        RULING,
-        DEPOSED
-    }
-
-    private record Waiting(long id, ControllerCommand.Request request) {}
 
     private record LeaderTransferEnded(LeaderTransfer.Ended transfer) implements ControllerCommand.Internal {}
 
     private record OutcomeArrived(ProposalOutcome outcome) implements ControllerCommand.Internal {}
 
-    /** Only says so: what counts is the view's state when it is looked at. */
+    /** Carries no state: the handler reads the latest metadata from the view. */
     private enum MetadataChanged implements ControllerCommand.Internal {
         INSTANCE
     }
 
-    /** The request's time is up. Also the key of its timer. */
-    private record Expired(long id) implements ControllerCommand.Internal {}
-
+    /** Timer messages, which are also the keys of their timers. */
     private enum Tick implements ControllerCommand.Internal {
-        /** Claim, again if need be. */
-        CLAIM,
-        /** Nobody has answered the claim. */
-        CLAIM_TIMED_OUT,
-        /** Propose again what could not be proposed. */
-        RETRY,
-        /** Look what is to be done although nobody has asked for it. */
-        CYCLE,
-        /** See who is there, and which replicas are to be moved: more often, as a drain goes on as soon as something of it is done. */
-        LOOK
+        /** Runs the leader and replica balancers. */
+        BALANCE,
+        /** Checks liveness and automatic changes. More frequent, so that a drain continues soon after each step. */
+        CHECK
     }
 
-    private static final ControllerReply TAKING_OVER =
-            new ControllerReply.Unavailable("the controller is just taking over");
+    private static final ControllerReply NOT_ACTIVE =
+            new ControllerReply.Unavailable("the controller is not active yet");
+    private static final String SUPERSEDED = "this controller was superseded by another one";
 
     private final TimerScheduler<ControllerCommand> timers;
     private final int brokerId;
-    private final Consumer<MetadataReplica.Propose> replica;
     private final MetadataView view;
     private final BrokerLiveness liveness;
     private final BrokerConfiguration configuration;
-    /** As they were when it began: for what does not change. */
-    private final ControllerSettings settings;
-
-    private final Supplier<String> clusterId;
     private final Clock clock;
-    private final SteadyMillis steadyMillis;
+
+    /** The settings at startup. Those that can change at run time are read from {@link #configuration}. */
+    private final ControllerSettings settings;
 
     private final ControllerDecisions decisions;
     private final DecisionLog decisionLog;
     private final Leaders leaders;
     private final ReplicaBalance replicaBalance;
-    private final ActorRef<ProposalOutcome> outcomes;
-    private final ActorRef<MetadataView.State> changes;
+    private final MetadataProposer proposer;
+    private final ProposalBackoff backoff;
+    private final EpochClaim epochClaim;
+    private final RequestQueue requests;
+    private final AutoChangeScheduler autoChanges;
+    private final ActorRef<MetadataView.State> metadataSubscriber;
 
-    private Phase phase = Phase.CLAIMING;
-    private long epoch;
-    private Optional<Instant> since = Optional.empty();
-
-    /** The latest that is known of, its own or not. */
-    private long currentEpoch;
-
-    /** What the metadata must have applied here before the next decision: everything decided before. */
+    /** The index of the latest decision. The local metadata must reach it before the next decision. */
     private long decidedIndex;
 
-    private final Deque<Waiting> waiting = new ArrayDeque<>();
-    /** Proposed, outcome open; at most one. */
-    private @Nullable Waiting proposed;
-
-    private Optional<ControllerReply.Plan> proposedPlan = Optional.empty();
-
-    private final AbsentBrokers absent = new AbsentBrokers();
-    /** Something may have to be moved that was not when it was looked at last. */
-    private boolean lookDue;
-    /** What nobody has asked for: proposed, outcome open; 0 if nothing is. */
-    private long unaskedId;
-
-    private long unaskedMillis;
-    /** In words. */
-    private String unasked = "";
-
-    private boolean retryScheduled;
-
-    /** Names requests and claims alike. */
-    private long lastId;
-
-    private long claimId;
-    private Duration retryDelay;
-
     /**
-     * A controller, to be run as a cluster singleton: see {@link ControllerSingleton}.
+     * Creates a controller, to be run as a cluster singleton by {@link ControllerSingleton}.
      *
-     * @param brokerId the broker it runs on
-     * @param replica the way to that broker's {@link MetadataReplica}; may lose a proposal
-     * @param replicas the way to the replicas of partitions, on all brokers
-     * @param view what that replica publishes
+     * @param brokerId the broker that runs the controller
+     * @param replica sends a proposal to that broker's {@link MetadataReplica}; may lose it
+     * @param replicas routes messages to the partition replicas on all brokers
+     * @param view the metadata that the local metadata replica publishes
      * @param clusterId the id in this broker's data directory; the first controller records it in the metadata
      */
     public static Behavior<ControllerCommand> create(
@@ -175,33 +110,51 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             Supplier<String> clusterId,
             Clock clock) {
         super(context);
+        context.setLoggerName(Controller.class); // Akka would otherwise name it after the first class that logs
         this.timers = timers;
         this.brokerId = brokerId;
-        this.replica = replica;
         this.view = view;
         this.liveness = liveness;
         this.configuration = configuration;
         this.settings = configuration.controller();
-        this.clusterId = clusterId;
         this.clock = clock;
-        this.steadyMillis = new SteadyMillis(clock);
+        SteadyMillis monotonicMillis = new SteadyMillis(clock);
+        Supplier<ControllerSettings.Moves> reassignmentSettings =
+                () -> configuration.controller().moves();
         this.decisions = new ControllerDecisions(settings.partitionsPerTopicMax(), UUID::randomUUID, configuration);
         this.decisionLog = new DecisionLog(settings.decisionsKept());
         this.leaders = new Leaders(
                 context,
                 replicas,
                 () -> configuration.controller().leaderBalance(),
-                steadyMillis,
-                this::decided,
+                monotonicMillis,
+                this::logDecision,
                 context.messageAdapter(LeaderTransfer.Ended.class, LeaderTransferEnded::new));
-        this.replicaBalance =
-                new ReplicaBalance(() -> configuration.controller().moves());
-        this.outcomes = context.messageAdapter(ProposalOutcome.class, OutcomeArrived::new);
-        this.changes = context.messageAdapter(MetadataView.State.class, state -> MetadataChanged.INSTANCE);
-        this.retryDelay = settings.retryDelayMin();
-        view.subscribe(changes);
-        timers.startTimerWithFixedDelay(Tick.LOOK, settings.moves().lookEvery());
-        claim();
+        this.replicaBalance = new ReplicaBalance(reassignmentSettings);
+        this.proposer =
+                new MetadataProposer(replica, context.messageAdapter(ProposalOutcome.class, OutcomeArrived::new));
+        this.backoff = new ProposalBackoff(settings.retryDelayMin(), settings.retryDelayMax());
+        this.epochClaim = new EpochClaim(
+                context,
+                timers,
+                new EpochClaim.Claimant(brokerId, clusterId),
+                settings,
+                view,
+                proposer,
+                backoff,
+                clock,
+                new EpochListener());
+        this.requests = new RequestQueue(
+                timers,
+                settings,
+                proposer::nextId,
+                (request, reply) -> logDecision(DecisionLog.describe(request), ReplyWords.of(reply)));
+        this.autoChanges =
+                new AutoChangeScheduler(reassignmentSettings, replicaBalance, proposer::propose, monotonicMillis);
+        this.metadataSubscriber = context.messageAdapter(MetadataView.State.class, state -> MetadataChanged.INSTANCE);
+        view.subscribe(metadataSubscriber);
+        timers.startTimerWithFixedDelay(Tick.CHECK, settings.moves().lookEvery());
+        epochClaim.claim();
     }
 
     @Override
@@ -210,7 +163,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 .onMessage(
                         ControllerCommand.RebalanceReplicas.class,
                         request -> request.mode() == ControllerCommand.RebalanceReplicas.Mode.DRY_RUN,
-                        this::onRebalanceReplicasTried)
+                        this::onRebalanceReplicasDryRun)
                 .onMessage(ControllerCommand.Request.class, this::onRequest)
                 .onMessage(ControllerCommand.FindRequest.class, this::onFindRequest)
                 .onMessage(ControllerCommand.ReportLoad.class, this::onLoadReported)
@@ -219,135 +172,240 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 .onMessage(LeaderTransferEnded.class, this::onLeaderTransferEnded)
                 .onMessage(ControllerCommand.DescribeController.class, this::onDescribe)
                 .onMessage(ControllerCommand.Stop.class, stop -> Behaviors.stopped())
-                .onMessage(OutcomeArrived.class, arrived -> onOutcome(arrived.outcome))
-                .onMessage(MetadataChanged.class, changed -> onMetadataChanged())
-                .onMessage(Expired.class, this::onExpired)
-                .onMessage(Tick.class, this::onTick)
-                .onSignal(PreRestart.class, restarting -> onEnd())
-                .onSignal(PostStop.class, stopped -> onEnd())
+                .onMessage(OutcomeArrived.class, arrived -> onOutcome(arrived.outcome()))
+                .onMessageEquals(MetadataChanged.INSTANCE, this::onMetadataChanged)
+                .onMessage(RequestQueue.Expired.class, this::onRequestExpired)
+                .onMessageEquals(RequestQueue.BackoffElapsed.INSTANCE, this::onBackoffElapsed)
+                .onMessage(EpochClaim.Timer.class, this::onClaimTimer)
+                .onMessageEquals(Tick.BALANCE, this::onBalanceTick)
+                .onMessageEquals(Tick.CHECK, this::onCheckTick)
+                .onSignal(PreRestart.class, restarting -> onStop())
+                .onSignal(PostStop.class, stopped -> onStop())
                 .build();
     }
 
-    // Claiming, ruling, being deposed.
+    // The controller epoch
 
-    /** Every claim names the epoch that it succeeds, so one that is overtaken on its way does nothing. */
-    private void claim() {
-        ClusterMetadata known = view.current();
-        boolean isOurs = known.controllerId().equals(OptionalInt.of(brokerId));
-        if (since.isPresent() && known.controllerEpoch() > epoch && !isOurs) {
-            depose(known.controllerEpoch());
-            return;
+    private final class EpochListener implements EpochClaim.Listener {
+        @Override
+        public void onActivated(long index, boolean reclaimed) {
+            if (!reclaimed) {
+                autoChanges.resetDowntimes();
+            }
+            decidedIndex = index;
+            autoChanges.requestCheck();
+            scheduleBalanceTick();
+            decideNext();
         }
-        currentEpoch = Math.max(currentEpoch, known.controllerEpoch());
-        timers.startSingleTimer(Tick.CLAIM_TIMED_OUT, Tick.CLAIM_TIMED_OUT, settings.claimTimeout());
-        claimId = nextId();
-        propose(claimId, new MetadataCommand.ClaimController(currentEpoch, brokerId, clusterId.get()));
+
+        @Override
+        public void onDeposed() {
+            abandonPendingWork(SUPERSEDED);
+            timers.cancel(Tick.BALANCE);
+            leaders.stop();
+            replicaBalance.forget();
+        }
     }
 
-    /**
-     * After a proposal of which nobody knows what became of it: it may yet be committed, and would then change what later decisions had not
-     * seen. Behind a claim of the next epoch it is refused, and what is committed before that is known when this controller rules again.
-     */
-    private void claimAnew() {
-        phase = Phase.CLAIMING;
-        claim();
+    private Behavior<ControllerCommand> onClaimTimer(EpochClaim.Timer timer) {
+        epochClaim.onTimer(timer);
+        return this;
     }
 
-    private void claimLater() {
-        timers.cancel(Tick.CLAIM_TIMED_OUT);
-        timers.startSingleTimer(Tick.CLAIM, Tick.CLAIM, nextRetryDelay());
-    }
-
-    private void onClaimOutcome(ProposalOutcome outcome) {
-        if (!(outcome instanceof ProposalOutcome.Applied applied)) {
-            getContext().getLog().info("Cannot control the cluster yet: {}", ReplyWords.of(outcome));
-            claimLater();
-        } else if (applied.result() instanceof MetadataResult.Claimed claimed) {
-            rule(claimed, applied.index());
-        } else if (applied.result() instanceof MetadataResult.StaleController stale) {
-            // What is known here is old, or an earlier claim of ours was applied after all, or somebody else was
-            // faster.
-            getContext().getLog().info("Epoch {} of the cluster's controller is taken", stale.currentEpoch());
-            if (since.isEmpty()) {
-                currentEpoch = stale.currentEpoch();
-            } // else whoever ruled waits until the metadata here says whose epoch it is
-            claimLater();
+    private Behavior<ControllerCommand> onMetadataChanged() {
+        long latestEpoch = view.current().controllerEpoch();
+        if (epochClaim.isActive() && latestEpoch > epochClaim.epoch()) {
+            epochClaim.depose(latestEpoch);
         } else {
-            ControllerReply refusal = ControllerDecisions.replyFor(applied.result(), applied.index());
-            getContext().getLog().error("Cannot control the cluster: {}", ReplyWords.of(refusal));
-            claimLater();
-        }
-    }
-
-    private void rule(MetadataResult.Claimed claimed, long index) {
-        timers.cancel(Tick.CLAIM_TIMED_OUT);
-        phase = Phase.RULING;
-        epoch = claimed.epoch();
-        if (since.isEmpty()) {
-            absent.forget();
-        }
-        since = Optional.of(clock.instant());
-        decidedIndex = index;
-        retryDelay = settings.retryDelayMin();
-        lookDue = true;
-        getContext().getLog().info("Broker {} controls cluster {} in epoch {}", brokerId, claimed.clusterId(), epoch);
-        timers.startSingleTimer(
-                Tick.CYCLE, Tick.CYCLE, configuration.controller().cycle());
-        decideNext();
-    }
-
-    private void depose(long ruling) {
-        getContext()
-                .getLog()
-                .error(
-                        "The controller of epoch {} on broker {} was superseded by epoch {}: it stops ruling",
-                        epoch,
-                        brokerId,
-                        ruling);
-        phase = Phase.DEPOSED;
-        since = Optional.empty();
-        abandonAll("this controller was superseded by another one");
-        timers.cancel(Tick.CYCLE);
-        leaders.stop();
-        replicaBalance.forget();
-        timers.startSingleTimer(Tick.CLAIM, Tick.CLAIM, settings.deposedPause());
-    }
-
-    private Behavior<ControllerCommand> onTick(Tick tick) {
-        switch (tick) {
-            case CLAIM -> {
-                phase = Phase.CLAIMING;
-                claim();
-            }
-            case CLAIM_TIMED_OUT -> {
-                claimId = 0;
-                claimLater();
-            }
-            case RETRY -> {
-                retryScheduled = false;
-                decideNext();
-            }
-            case CYCLE -> {
-                cycle();
-                timers.startSingleTimer(
-                        Tick.CYCLE, Tick.CYCLE, configuration.controller().cycle());
-            }
-            case LOOK -> onLook();
+            decideNext();
         }
         return this;
     }
 
-    /** What nobody has to ask for. Each part is to see to it that what it began in an earlier cycle comes to its end first. */
-    private void cycle() {
-        ClusterMetadata metadata = view.current();
-        if (metadata.controllerEpoch() == epoch) {
-            leaders.balance(metadata, liveness.current());
-            LiveBrokers live = live(metadata);
-            replicaBalance.cycle(metadata, live, weights(metadata, live));
+    /** Steps down without waiting for the local metadata, which stays stale for as long as this broker is cut off. */
+    private void deposeIfFenced(ProposalOutcome.Applied applied) {
+        if (applied.result() instanceof MetadataResult.StaleController stale) {
+            epochClaim.depose(stale.currentEpoch());
         }
     }
 
-    // Leaders.
+    private Behavior<ControllerCommand> onStop() {
+        view.unsubscribe(metadataSubscriber);
+        abandonPendingWork("the controller is restarting or moving to another broker");
+        return this;
+    }
+
+    private void abandonPendingWork(String reason) {
+        requests.failAll(reason);
+        autoChanges.clearInFlight();
+    }
+
+    // Requests and decisions
+
+    private Behavior<ControllerCommand> onRequest(ControllerCommand.Request request) {
+        if (epochClaim.phase() == EpochClaim.Phase.DEPOSED) {
+            requests.reject(request, SUPERSEDED);
+        } else if (requests.offer(request)) {
+            decideNext();
+        }
+        return this;
+    }
+
+    private Behavior<ControllerCommand> onFindRequest(ControllerCommand.FindRequest query) {
+        if (!requests.contains(query.request())) {
+            query.replyTo().tell(new ControllerReply.NoSuchRequest());
+        }
+        return this;
+    }
+
+    private void decideNext() {
+        while (epochClaim.isActive() && !requests.isBlocked() && !autoChanges.hasInFlight()) {
+            // Read the view once. Another thread may replace the metadata, and the command takes its epoch from it.
+            ClusterMetadata metadata = view.current();
+            if (metadata.appliedIndex() < decidedIndex) {
+                return;
+            }
+            if (metadata.controllerEpoch() != epochClaim.epoch()) {
+                epochClaim.depose(metadata.controllerEpoch());
+                return;
+            }
+            RequestQueue.Entry next = requests.poll();
+            if (next == null) {
+                autoChanges.checkIfDue(metadata, () -> liveBrokers(metadata));
+                return;
+            }
+            ControllerResult result = decide(next.request(), metadata);
+            if (result instanceof ControllerResult.Submit submit) {
+                requests.markInFlight(next, submit.plan());
+                proposer.propose(next.id(), submit.command());
+            } else if (result instanceof ControllerResult.Respond respond) {
+                requests.complete(next, respond.reply());
+            }
+        }
+    }
+
+    private ControllerResult decide(ControllerCommand.Request request, ClusterMetadata metadata) {
+        LiveBrokers live = liveBrokers(metadata);
+        return request instanceof ControllerCommand.RebalanceReplicas rebalance
+                ? replicaBalance.decide(rebalance.mode(), metadata, live, weights(metadata, live))
+                : decisions.decide(request, metadata, live, () -> weights(metadata, live));
+    }
+
+    /** Ignores an outcome that arrives after its proposal has timed out or was abandoned. */
+    private Behavior<ControllerCommand> onOutcome(ProposalOutcome outcome) {
+        if (epochClaim.isInFlight(outcome.requestId())) {
+            epochClaim.onOutcome(outcome);
+        } else if (autoChanges.isInFlight(outcome.requestId())) {
+            onAutoChangeOutcome(outcome);
+            decideNext();
+        } else {
+            requests.removeInFlight(outcome.requestId()).ifPresent(proposed -> {
+                onRequestOutcome(proposed, outcome);
+                decideNext();
+            });
+        }
+        return this;
+    }
+
+    private void onRequestOutcome(RequestQueue.InFlight proposed, ProposalOutcome outcome) {
+        RequestQueue.Entry entry = proposed.entry();
+        if (outcome instanceof ProposalOutcome.Applied applied) {
+            decidedIndex = Math.max(decidedIndex, applied.index());
+            backoff.reset();
+            autoChanges.requestCheck();
+            requests.complete(entry, replyFor(applied, proposed.plan()));
+            deposeIfFenced(applied);
+        } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
+            onUnknownOutcome(entry);
+        } else if (outcome instanceof ProposalOutcome.ReplicaFailed failed) {
+            requests.complete(
+                    entry,
+                    new ControllerReply.Unavailable("the controller's metadata replica failed: " + failed.problem()));
+        } else {
+            // No leader, or a full queue. The command was not appended, so decide again until the request expires.
+            requests.retryAfter(entry, backoff.nextDelay());
+        }
+    }
+
+    private void onUnknownOutcome(RequestQueue.Entry entry) {
+        requests.complete(entry, new ControllerReply.OutcomeUnknown());
+        epochClaim.claim();
+    }
+
+    private static ControllerReply replyFor(ProposalOutcome.Applied applied, Optional<ControllerReply.Plan> plan) {
+        ControllerReply reply = ControllerDecisions.replyFor(applied.result(), applied.index());
+        return reply instanceof ControllerReply.Changed && plan.isPresent()
+                ? plan.get().at(applied.index())
+                : reply;
+    }
+
+    private Behavior<ControllerCommand> onBackoffElapsed() {
+        requests.onBackoffElapsed();
+        decideNext();
+        return this;
+    }
+
+    private Behavior<ControllerCommand> onRequestExpired(RequestQueue.Expired expired) {
+        Optional<RequestQueue.InFlight> proposed = requests.removeInFlight(expired.id());
+        if (proposed.isPresent()) {
+            onUnknownOutcome(proposed.get().entry());
+        } else if (epochClaim.phase() == EpochClaim.Phase.CLAIMING || requests.isBackingOff()) {
+            requests.failWaiting(expired.id(), "no majority of the metadata quorum could be reached in time");
+        } else {
+            requests.failWaiting(expired.id(), "the request timed out in the controller's queue");
+        }
+        return this;
+    }
+
+    // Automatic changes
+
+    private Behavior<ControllerCommand> onCheckTick() {
+        if (epochClaim.isActive()) {
+            autoChanges.observeBrokers(
+                    view.current().knownBrokers(), liveness.current().ids(), clock.millis());
+            if (autoChanges.hasTimedOut(settings.claimTimeout())) {
+                // The outcome was lost. After a new claim, the metadata shows whether the change was applied.
+                autoChanges.clearInFlight();
+                epochClaim.claim();
+            }
+            autoChanges.requestCheck();
+            decideNext();
+        }
+        return this;
+    }
+
+    /** Does not retry a change that was not applied, because the next check finds what remains to be done. */
+    private void onAutoChangeOutcome(ProposalOutcome outcome) {
+        autoChanges.clearInFlight();
+        if (outcome instanceof ProposalOutcome.Applied applied) {
+            decidedIndex = Math.max(decidedIndex, applied.index());
+            recordDecision(
+                    autoChanges.description(),
+                    ReplyWords.of(ControllerDecisions.replyFor(applied.result(), applied.index())));
+            getContext().getLog().info("{}", autoChanges.description());
+            deposeIfFenced(applied);
+        } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
+            epochClaim.claim();
+        }
+    }
+
+    // Balancing
+
+    /** Runs both balancers. Each of them is responsible for first finishing the work of its earlier cycles. */
+    private Behavior<ControllerCommand> onBalanceTick() {
+        ClusterMetadata metadata = view.current();
+        if (metadata.controllerEpoch() == epochClaim.epoch()) {
+            leaders.balance(metadata, liveness.current());
+            LiveBrokers live = liveBrokers(metadata);
+            replicaBalance.cycle(metadata, live, weights(metadata, live));
+        }
+        scheduleBalanceTick();
+        return this;
+    }
+
+    private void scheduleBalanceTick() {
+        timers.startSingleTimer(Tick.BALANCE, configuration.controller().cycle());
+    }
 
     private Behavior<ControllerCommand> onLoadReported(ControllerCommand.ReportLoad report) {
         leaders.reported(report.load());
@@ -355,57 +413,39 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     }
 
     private Behavior<ControllerCommand> onTransferLeader(ControllerCommand.TransferLeader request) {
-        if (phase == Phase.RULING) {
+        if (epochClaim.isActive()) {
             leaders.transfer(request, view.current());
         } else {
-            request.replyTo().tell(TAKING_OVER);
+            request.replyTo().tell(NOT_ACTIVE);
         }
         return this;
     }
 
     private Behavior<ControllerCommand> onRebalanceLeaders(ControllerCommand.RebalanceLeaders request) {
-        if (phase == Phase.RULING) {
+        if (epochClaim.isActive()) {
             leaders.rebalance(request, view.current(), liveness.current());
         } else {
-            request.replyTo().tell(TAKING_OVER);
+            request.replyTo().tell(NOT_ACTIVE);
         }
         return this;
     }
 
     private Behavior<ControllerCommand> onLeaderTransferEnded(LeaderTransferEnded ended) {
-        leaders.onEnded(ended.transfer);
+        leaders.onEnded(ended.transfer());
         return this;
     }
 
-    // Replicas.
-
-    private void onLook() {
-        if (phase == Phase.RULING) {
-            absent.look(view.current().knownBrokers(), liveness.current().ids(), clock.millis());
-            if (unaskedId != 0
-                    && steadyMillis.getAsLong() - unaskedMillis
-                            >= settings.claimTimeout().toMillis()) {
-                unaskedId = 0; // nobody will tell; the metadata does
-                claimAnew();
-            }
-            lookDue = true;
-            decideNext();
-        }
-    }
-
-    /** At once, whatever else there is to do, since people look at it again and again. */
-    private Behavior<ControllerCommand> onRebalanceReplicasTried(ControllerCommand.RebalanceReplicas request) {
+    /** Bypasses the request queue, because operators poll the plan. */
+    private Behavior<ControllerCommand> onRebalanceReplicasDryRun(ControllerCommand.RebalanceReplicas request) {
         ClusterMetadata metadata = view.current();
-        LiveBrokers live = live(metadata);
-        request.replyTo()
-                .tell(
-                        phase == Phase.RULING
-                                ? replicaBalance.planned(metadata, live, weights(metadata, live))
-                                : TAKING_OVER);
+        LiveBrokers live = liveBrokers(metadata);
+        ControllerReply reply =
+                epochClaim.isActive() ? replicaBalance.planned(metadata, live, weights(metadata, live)) : NOT_ACTIVE;
+        request.replyTo().tell(reply);
         return this;
     }
 
-    private LiveBrokers live(ClusterMetadata metadata) {
+    private LiveBrokers liveBrokers(ClusterMetadata metadata) {
         LiveBrokers live = liveness.current();
         return live.withFullDisks(leaders.situation(metadata, live).withFullDisk());
     }
@@ -414,247 +454,31 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         return ReplicaWeights.of(leaders.situation(metadata, live));
     }
 
-    private void moveReplicas(ClusterMetadata metadata) {
-        ControllerSettings.Moves limits = configuration.controller().moves();
-        NavigableSet<Integer> lost = absent.awayFor(limits.replacementDelay().toMillis());
-        UnaskedMoves.next(metadata, live(metadata), lost, limits, replicaBalance)
-                .ifPresent(step -> proposeUnasked(step.what(), step.command()));
-    }
-
-    private void proposeUnasked(String what, MetadataCommand command) {
-        unasked = what;
-        unaskedId = nextId();
-        unaskedMillis = steadyMillis.getAsLong();
-        propose(unaskedId, command);
-    }
-
-    private void onUnaskedOutcome(ProposalOutcome outcome) {
-        unaskedId = 0;
-        if (outcome instanceof ProposalOutcome.Applied applied) {
-            decidedIndex = Math.max(decidedIndex, applied.index());
-            decisionLog.add(new ControllerReply.Decision(
-                    clock.instant(),
-                    epoch,
-                    unasked,
-                    ReplyWords.of(ControllerDecisions.replyFor(applied.result(), applied.index()))));
-            getContext().getLog().info("{}", unasked);
-            if (applied.result() instanceof MetadataResult.StaleController stale) {
-                depose(stale.currentEpoch());
-            }
-        } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
-            claimAnew();
-        }
-        // Else the next look finds what is still to be done.
-    }
-
-    // Requests.
-
-    private Behavior<ControllerCommand> onRequest(ControllerCommand.Request request) {
-        if (phase == Phase.DEPOSED) {
-            answer(request, new ControllerReply.Unavailable("this controller was superseded by another one"));
-        } else if (waiting.size() >= settings.requestsWaitingMax()) {
-            answer(
-                    request,
-                    new ControllerReply.Unavailable(waiting.size() + " requests wait for the controller already"));
-        } else {
-            Waiting entry = new Waiting(nextId(), request);
-            waiting.add(entry);
-            long timeoutMillis = Math.max(
-                    1,
-                    Math.min(
-                            request.timeoutMillis(),
-                            settings.requestTimeoutMax().toMillis()));
-            Expired expired = new Expired(entry.id);
-            timers.startSingleTimer(expired, expired, Duration.ofMillis(timeoutMillis));
-            decideNext();
-        }
-        return this;
-    }
-
-    private Behavior<ControllerCommand> onFindRequest(ControllerCommand.FindRequest sought) {
-        boolean waits = Stream.concat(Stream.ofNullable(proposed), waiting.stream())
-                .anyMatch(entry -> entry.request.replyTo().equals(sought.request()));
-        if (!waits) {
-            sought.replyTo().tell(new ControllerReply.NoSuchRequest());
-        }
-        return this;
-    }
-
-    private void decideNext() {
-        while (phase == Phase.RULING && proposed == null && unaskedId == 0 && !retryScheduled) {
-            // One look: another thread may replace it at any time, and the command gets the epoch of what was looked
-            // at.
-            ClusterMetadata metadata = view.current();
-            if (metadata.appliedIndex() < decidedIndex) {
-                return;
-            }
-            if (metadata.controllerEpoch() != epoch) {
-                depose(metadata.controllerEpoch());
-                return;
-            }
-            Waiting next = waiting.poll();
-            if (next == null && lookDue) {
-                lookDue = false;
-                moveReplicas(metadata);
-            }
-            if (next == null) {
-                return;
-            }
-            LiveBrokers live = live(metadata);
-            ControllerDecisions.Decision decision = next.request instanceof ControllerCommand.RebalanceReplicas request
-                    ? replicaBalance.decide(request.mode(), metadata, live, weights(metadata, live))
-                    : decisions.decide(next.request, metadata, live, () -> weights(metadata, live));
-            if (decision instanceof ControllerDecisions.Submit submit) {
-                proposed = next;
-                proposedPlan = submit.plan();
-                propose(next.id, submit.command());
-            } else if (decision instanceof ControllerDecisions.Answer refusal) {
-                finish(next, refusal.reply());
-            }
-        }
-    }
-
-    private Behavior<ControllerCommand> onOutcome(ProposalOutcome outcome) {
-        if (outcome.requestId() == claimId) {
-            claimId = 0;
-            onClaimOutcome(outcome);
-        } else if (unaskedId != 0 && outcome.requestId() == unaskedId) {
-            onUnaskedOutcome(outcome);
-            decideNext();
-        } else if (proposed != null && outcome.requestId() == proposed.id) {
-            Waiting done = proposed;
-            proposed = null;
-            onRequestOutcome(done, outcome);
-            decideNext();
-        }
-        // Else it comes too late: its request has been answered, its claim repeated.
-        return this;
-    }
-
-    private void onRequestOutcome(Waiting done, ProposalOutcome outcome) {
-        if (outcome instanceof ProposalOutcome.Applied applied) {
-            decidedIndex = Math.max(decidedIndex, applied.index());
-            retryDelay = settings.retryDelayMin();
-            lookDue = true;
-            finish(done, replyFor(applied));
-            if (applied.result() instanceof MetadataResult.StaleController stale) {
-                // Now, and not when the metadata here tells it: that may take as long as this broker is cut off.
-                depose(stale.currentEpoch());
-            }
-        } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
-            finish(done, new ControllerReply.OutcomeUnknown());
-            claimAnew();
-        } else if (outcome instanceof ProposalOutcome.ReplicaFailed failed) {
-            finish(done, new ControllerReply.Unavailable("the controller's metadata: " + failed.problem()));
-        } else {
-            // No leader, or a full queue: surely not done, so it is decided again, while its asker has time.
-            waiting.addFirst(done);
-            retryScheduled = true;
-            timers.startSingleTimer(Tick.RETRY, Tick.RETRY, nextRetryDelay());
-        }
-    }
-
-    private ControllerReply replyFor(ProposalOutcome.Applied applied) {
-        ControllerReply reply = ControllerDecisions.replyFor(applied.result(), applied.index());
-        return reply instanceof ControllerReply.Changed && proposedPlan.isPresent()
-                ? proposedPlan.get().at(applied.index())
-                : reply;
-    }
-
-    private Behavior<ControllerCommand> onMetadataChanged() {
-        long known = view.current().controllerEpoch();
-        if (phase == Phase.RULING && known > epoch) {
-            depose(known);
-        } else {
-            decideNext();
-        }
-        return this;
-    }
-
-    private Behavior<ControllerCommand> onExpired(Expired expired) {
-        if (proposed != null && proposed.id == expired.id) {
-            Waiting late = proposed;
-            proposed = null;
-            finish(late, new ControllerReply.OutcomeUnknown());
-            claimAnew();
-        } else {
-            waiting.stream().filter(entry -> entry.id == expired.id).findFirst().ifPresent(entry -> {
-                waiting.remove(entry);
-                finish(entry, new ControllerReply.Unavailable(whyNotYet()));
-            });
-        }
-        return this;
-    }
-
-    private String whyNotYet() {
-        return phase == Phase.CLAIMING || retryScheduled
-                ? "no majority of the metadata group could be reached in time"
-                : "the controller had too much to do";
-    }
+    // Status
 
     private Behavior<ControllerCommand> onDescribe(ControllerCommand.DescribeController request) {
-        Situation situation = leaders.situation(view.current(), liveness.current());
+        Situation load = leaders.situation(view.current(), liveness.current());
         request.replyTo()
                 .tell(new ControllerReply.Description(
                         brokerId,
-                        phase.name(),
-                        epoch,
-                        since,
-                        waiting.size(),
-                        situation.withoutLeader(),
-                        situation.underReplicated(),
+                        epochClaim.phase().name(),
+                        epochClaim.epoch(),
+                        epochClaim.activeSince(),
+                        requests.waitingCount(),
+                        load.withoutLeader(),
+                        load.underReplicated(),
                         leaders.state(),
                         replicaBalance.state(view.current()),
                         decisionLog.latestFirst()));
         return this;
     }
 
-    private Behavior<ControllerCommand> onEnd() {
-        view.unsubscribe(changes);
-        abandonAll("the controller moves or starts anew");
-        return this;
+    private void logDecision(String request, String outcome) {
+        recordDecision(request, outcome);
+        getContext().getLog().info("{}: {}", request, outcome);
     }
 
-    private void abandonAll(String reason) {
-        if (proposed != null) {
-            finish(proposed, new ControllerReply.OutcomeUnknown());
-            proposed = null;
-        }
-        for (Waiting entry = waiting.poll(); entry != null; entry = waiting.poll()) {
-            finish(entry, new ControllerReply.Unavailable(reason));
-        }
-        timers.cancel(Tick.RETRY);
-        retryScheduled = false;
-        unaskedId = 0;
-    }
-
-    private void propose(long id, MetadataCommand command) {
-        replica.accept(new MetadataReplica.Propose(id, command, outcomes));
-    }
-
-    private void finish(Waiting entry, ControllerReply reply) {
-        timers.cancel(new Expired(entry.id));
-        answer(entry.request, reply);
-    }
-
-    private void answer(ControllerCommand.Request request, ControllerReply reply) {
-        decided(DecisionLog.describe(request), ReplyWords.of(reply));
-        request.replyTo().tell(reply);
-    }
-
-    private void decided(String what, String outcome) {
-        decisionLog.add(new ControllerReply.Decision(clock.instant(), epoch, what, outcome));
-        getContext().getLog().info("{}: {}", what, outcome);
-    }
-
-    private Duration nextRetryDelay() {
-        Duration delay = retryDelay;
-        retryDelay = Collections.min(List.of(delay.multipliedBy(2), settings.retryDelayMax()));
-        return delay;
-    }
-
-    private long nextId() {
-        lastId++;
-        return lastId;
+    private void recordDecision(String request, String outcome) {
+        decisionLog.add(new ControllerReply.Decision(clock.instant(), epochClaim.epoch(), request, outcome));
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.partition.serialization.SerialName;
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.metadata.BrokerRegistration;
@@ -36,6 +37,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * @param assignment the brokers that shall hold each partition, the preferred leader first; none: the controller chooses
      * @param settings of its own; see {@link io.millrace.controller.metadata.TopicSettings}
      */
+    @SerialName("controller.create-topic")
     record CreateTopic(
             String name,
             int partitions,
@@ -62,6 +64,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * @param partitions how many there shall be; 0: as many as there are
      * @param assignment the brokers that shall hold each partition that is added; none: the controller chooses
      */
+    @SerialName("controller.alter-topic")
     record AlterTopic(
             String name,
             Map<String, String> settings,
@@ -84,6 +87,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      *
      * @param idMax one with a higher id is another one of that name, made since, and stays; 0: whichever there is
      */
+    @SerialName("controller.delete-topic")
     record DeleteTopic(String name, long idMax, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
 
@@ -92,6 +96,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown} (then ask again: ids may be lost, but
      * never given twice).
      */
+    @SerialName("controller.allocate-producer-ids")
     record AllocateProducerIds(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
 
@@ -105,6 +110,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * @param registeredBefore whether its data directory has ever been registered, and so may hold replicas
      * @param memberAddress its own, by {@link BrokerLiveness#addressOf}
      */
+    @SerialName("controller.register-broker")
     record RegisterBroker(
             Optional<String> clusterId,
             boolean registeredBefore,
@@ -115,6 +121,7 @@ public sealed interface ControllerCommand extends ControlMessage {
             implements Request {}
 
     /** What a broker leads, every few seconds. Not answered. */
+    @SerialName("controller.report-load")
     record ReportLoad(BrokerLoad load) implements ControllerCommand {}
 
     /**
@@ -122,6 +129,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * {@link ControllerReply.UnknownTopic}, {@link ControllerReply.UnknownPartition}, {@link ControllerReply.UnknownBroker},
      * {@link ControllerReply.Unavailable}.
      */
+    @SerialName("controller.transfer-leader")
     record TransferLeader(String topic, int partition, int brokerId, ActorRef<ControllerReply> replyTo)
             implements ControllerCommand {}
 
@@ -131,12 +139,14 @@ public sealed interface ControllerCommand extends ControlMessage {
      *
      * @param dryRun only tell what would be done
      */
+    @SerialName("controller.rebalance-leaders")
     record RebalanceLeaders(boolean dryRun, ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
 
     /**
      * Make what brokers carry in replicas as even as it can be, by moves that go on for as long as it takes. Answers: {@link
      * ControllerReply.ReplicasPlanned}, {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
      */
+    @SerialName("controller.rebalance-replicas")
     record RebalanceReplicas(Mode mode, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {
         public enum Mode {
             BEGIN,
@@ -155,6 +165,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * @param replace also partitions that are under way to other brokers; else the request is refused
      * @param dryRun only say what would be moved
      */
+    @SerialName("controller.reassign-partitions")
     record ReassignPartitions(
             List<Destination> destinations,
             boolean replace,
@@ -174,6 +185,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * @param replace also partitions that are under way to other brokers; else the request is refused
      * @param dryRun only say what would be moved
      */
+    @SerialName("controller.set-replication-factor")
     record SetReplicationFactor(
             String topic,
             int replicationFactor,
@@ -196,6 +208,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      *
      * @param dryRun only say what would be moved
      */
+    @SerialName("controller.set-broker-state")
     record SetBrokerState(
             int brokerId, BrokerState state, boolean dryRun, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
@@ -205,6 +218,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
      * {@link ControllerReply.OutcomeUnknown}.
      */
+    @SerialName("controller.unregister-broker")
     record UnregisterBroker(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
 
     /**
@@ -214,6 +228,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      *
      * @param voter whether the broker should vote
      */
+    @SerialName("controller.set-voter")
     record SetVoter(int brokerId, boolean voter, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
 
@@ -226,6 +241,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * @param settings to be other than they are, by their keys below {@code millrace}
      * @param reset settings that are not to be given any more
      */
+    @SerialName("controller.alter-broker-settings")
     record AlterBrokerSettings(
             OptionalInt brokerId,
             Map<String, String> settings,
@@ -243,6 +259,7 @@ public sealed interface ControllerCommand extends ControlMessage {
      * The replicas of a broker that lead these partitions say that they are where they were to go. Answers:
      * {@link ControllerReply.Changed}, {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
      */
+    @SerialName("controller.complete-reassignments")
     record CompleteReassignments(
             List<MetadataCommand.PartitionReassigned> partitions, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {
@@ -257,13 +274,16 @@ public sealed interface ControllerCommand extends ControlMessage {
      *
      * @param request by where it is to be answered to
      */
+    @SerialName("controller.find-request")
     record FindRequest(ActorRef<ControllerReply> request, ActorRef<ControllerReply> replyTo)
             implements ControllerCommand {}
 
     /** Answered by {@link ControllerReply.Description}, at once. */
+    @SerialName("controller.describe-controller")
     record DescribeController(ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
 
     /** The singleton moves to another broker: answer everybody and end. */
+    @SerialName("controller.stop")
     enum Stop implements ControllerCommand {
         INSTANCE
     }

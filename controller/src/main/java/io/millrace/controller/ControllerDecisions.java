@@ -1,5 +1,7 @@
 package io.millrace.controller;
 
+import io.millrace.controller.ControllerResult.Submit;
+import io.millrace.controller.ControllerResult.Respond;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
@@ -33,22 +35,6 @@ final class ControllerDecisions {
     /** What the public API promises to whoever does not say. */
     private static final int REPLICATION_FACTOR_USUAL = 3;
 
-    sealed interface Decision {}
-
-    /**
-     * Do it.
-     *
-     * @param plan what to answer when it is done, if that is more than the result says
-     */
-    record Submit(MetadataCommand command, Optional<ControllerReply.Plan> plan) implements Decision {
-        Submit(MetadataCommand command) {
-            this(command, Optional.empty());
-        }
-    }
-
-    /** Nothing to do, or nothing that could be done. */
-    record Answer(ControllerReply reply) implements Decision {}
-
     private final int partitionsPerTopicMax;
     private final Supplier<UUID> topicUuids;
     private final MoveDecisions moves;
@@ -68,7 +54,7 @@ final class ControllerDecisions {
     }
 
     /** @param weights asked for what partitions weigh if that matters: to know it takes a look at all of them */
-    Decision decide(
+    ControllerResult decide(
             ControllerCommand.Request request,
             ClusterMetadata metadata,
             LiveBrokers live,
@@ -113,7 +99,7 @@ final class ControllerDecisions {
         throw new IllegalStateException("no decision about " + request);
     }
 
-    private Decision createTopic(
+    private ControllerResult createTopic(
             ControllerCommand.CreateTopic request,
             ClusterMetadata metadata,
             LiveBrokers live,
@@ -123,24 +109,24 @@ final class ControllerDecisions {
                 ? Optional.empty()
                 : TopicName.problemWithCreating(request.name());
         if (problem.isPresent()) {
-            return new Answer(new ControllerReply.InvalidTopicName(request.name(), problem.get()));
+            return new Respond(new ControllerReply.InvalidTopicName(request.name(), problem.get()));
         }
         List<List<Integer>> named = request.assignment();
         int partitions = request.partitions() == 0 ? named.size() : request.partitions();
         if (partitions < 1 || partitions > partitionsPerTopicMax) {
-            return new Answer(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
+            return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
         TopicSettings settings;
         try {
             settings = TopicSettings.of(request.settings());
         } catch (IllegalArgumentException e) {
-            return new Answer(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
+            return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }
         if (metadata.topics().containsKey(request.name())) {
-            return new Answer(new ControllerReply.TopicExists(request.name()));
+            return new Respond(new ControllerReply.TopicExists(request.name()));
         }
         if (request.name().length() > TopicName.NEW_LENGTH_MAX) {
-            return new Answer(new ControllerReply.InvalidTopicName(
+            return new Respond(new ControllerReply.InvalidTopicName(
                     request.name(),
                     "the name of a new topic has at most " + TopicName.NEW_LENGTH_MAX + " characters, this one has "
                             + request.name().length()));
@@ -155,11 +141,11 @@ final class ControllerDecisions {
                 : NamedBrokers.problemWith(named, 0, partitions, replicationFactor, metadata, live)
                         .map(ControllerReply.InvalidAssignment::new);
         if (refusal.isPresent()) {
-            return new Answer(refusal.get());
+            return new Respond(refusal.get());
         }
         Optional<String> tooFew = settings.problemWith(replicationFactor);
         if (tooFew.isPresent()) {
-            return new Answer(new ControllerReply.InvalidTopicSettings(tooFew.get()));
+            return new Respond(new ControllerReply.InvalidTopicSettings(tooFew.get()));
         }
         return new Submit(new MetadataCommand.CreateTopic(
                 metadata.controllerEpoch(),
@@ -194,41 +180,41 @@ final class ControllerDecisions {
                 replicationFactor);
     }
 
-    private Decision alterTopic(
+    private ControllerResult alterTopic(
             ControllerCommand.AlterTopic request,
             ClusterMetadata metadata,
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
         Optional<TopicMetadata> found = metadata.topic(request.name());
         if (found.isEmpty()) {
-            return new Answer(new ControllerReply.UnknownTopic(request.name()));
+            return new Respond(new ControllerReply.UnknownTopic(request.name()));
         }
         TopicMetadata topic = found.get();
         NavigableMap<String, String> settings;
         try {
             settings = TopicSettings.altered(topic.settings(), request.settings(), request.reset());
         } catch (IllegalArgumentException e) {
-            return new Answer(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
+            return new Respond(new ControllerReply.InvalidTopicSettings(String.valueOf(e.getMessage())));
         }
         int partitions = request.partitions() == 0 ? topic.partitionCount() : request.partitions();
         if (partitions < 0 || partitions > partitionsPerTopicMax) {
-            return new Answer(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
+            return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
         int added = partitions - topic.partitionCount();
         if (added < 0 && !request.assignment().isEmpty()) {
-            return new Answer(
+            return new Respond(
                     new ControllerReply.InvalidAssignment("brokers are named for new partitions, which begin with "
                             + topic.partitionCount() + "; those that there are can be reassigned"));
         }
         if (added < 0) {
-            return new Answer(new ControllerReply.InvalidRequest("topic " + topic.name() + " has "
+            return new Respond(new ControllerReply.InvalidRequest("topic " + topic.name() + " has "
                     + topic.partitionCount() + " partitions, and cannot have less: " + partitions));
         }
         int replicationFactor = topic.replicationFactorWanted();
         int fewest = added == 0 ? topic.replicasMin() : Math.min(topic.replicasMin(), replicationFactor);
         Optional<String> tooFew = TopicSettings.of(settings).problemWith(fewest);
         if (tooFew.isPresent()) {
-            return new Answer(new ControllerReply.InvalidTopicSettings(tooFew.get()));
+            return new Respond(new ControllerReply.InvalidTopicSettings(tooFew.get()));
         }
         List<List<Integer>> named = request.assignment();
         boolean isRepetition = added == 0 && NamedBrokers.areThoseOf(named, topic);
@@ -236,14 +222,14 @@ final class ControllerDecisions {
                 ? Optional.empty()
                 : NamedBrokers.problemWith(named, topic.partitionCount(), added, replicationFactor, metadata, live);
         if (problem.isPresent()) {
-            return new Answer(new ControllerReply.InvalidAssignment(problem.get()));
+            return new Respond(new ControllerReply.InvalidAssignment(problem.get()));
         }
         if (added == 0 && settings.equals(topic.settings())) {
-            return new Answer(new ControllerReply.TopicAltered(topic, metadata.appliedIndex()));
+            return new Respond(new ControllerReply.TopicAltered(topic, metadata.appliedIndex()));
         }
         NavigableSet<Integer> candidates = ReplicaMoves.candidates(metadata, live.ids());
         if (added > 0 && named.isEmpty() && candidates.size() < replicationFactor) {
-            return new Answer(new ControllerReply.InvalidReplicationFactor(replicationFactor, candidates.size()));
+            return new Respond(new ControllerReply.InvalidReplicationFactor(replicationFactor, candidates.size()));
         }
         return new Submit(new MetadataCommand.AlterTopic(
                 metadata.controllerEpoch(),
@@ -255,26 +241,26 @@ final class ControllerDecisions {
                         : named.isEmpty() ? place(metadata, live, weights.get(), added, replicationFactor) : named));
     }
 
-    private static Decision deleteTopic(ControllerCommand.DeleteTopic request, ClusterMetadata metadata) {
+    private static ControllerResult deleteTopic(ControllerCommand.DeleteTopic request, ClusterMetadata metadata) {
         Optional<TopicMetadata> topic =
                 metadata.topic(request.name()).filter(found -> request.idMax() == 0 || found.id() <= request.idMax());
         if (topic.isEmpty()) {
-            return new Answer(new ControllerReply.UnknownTopic(request.name()));
+            return new Respond(new ControllerReply.UnknownTopic(request.name()));
         }
         return new Submit(new MetadataCommand.DeleteTopic(
                 metadata.controllerEpoch(), request.name(), topic.get().id()));
     }
 
-    private static Decision registerBroker(
+    private static ControllerResult registerBroker(
             ControllerCommand.RegisterBroker request, ClusterMetadata metadata, LiveBrokers live) {
         BrokerRegistration broker = request.broker();
         Optional<String> problem = broker.problem();
         if (problem.isPresent()) {
-            return new Answer(new ControllerReply.InvalidRequest(problem.get()));
+            return new Respond(new ControllerReply.InvalidRequest(problem.get()));
         }
         String clusterId = metadata.clusterId().orElseThrow();
         if (request.clusterId().isPresent() && !request.clusterId().get().equals(clusterId)) {
-            return new Answer(new ControllerReply.WrongCluster(
+            return new Respond(new ControllerReply.WrongCluster(
                     clusterId, request.clusterId().get()));
         }
         Optional<BrokerRegistration> registered = metadata.broker(broker.brokerId());
@@ -283,12 +269,12 @@ final class ControllerDecisions {
             // is registered is, normally, alive.
             SortedSet<String> others = live.othersNamed(broker.brokerId(), request.memberAddress());
             if (!others.isEmpty()) {
-                return new Answer(new ControllerReply.BrokerIdTaken(broker.brokerId(), others.first()));
+                return new Respond(new ControllerReply.BrokerIdTaken(broker.brokerId(), others.first()));
             }
             if (request.registeredBefore()) {
                 // It has been here, and another has taken its place since: what it remembers is not all that was
                 // promised in its name. A new one has no such memories, and its replicas begin without a vote.
-                return new Answer(new ControllerReply.InvalidRequest("broker " + broker.brokerId()
+                return new Respond(new ControllerReply.InvalidRequest("broker " + broker.brokerId()
                         + " has gone on with data directory "
                         + registered.get().directoryId()
                         + " and came back with an older one, " + broker.directoryId()
@@ -296,7 +282,7 @@ final class ControllerDecisions {
             }
         }
         if (registered.equals(Optional.of(broker))) {
-            return new Answer(new ControllerReply.BrokerRegistered(clusterId, metadata.appliedIndex()));
+            return new Respond(new ControllerReply.BrokerRegistered(clusterId, metadata.appliedIndex()));
         }
         return new Submit(new MetadataCommand.RegisterBroker(
                 metadata.controllerEpoch(),
@@ -305,17 +291,17 @@ final class ControllerDecisions {
                 broker));
     }
 
-    private Decision alterBrokerSettings(ControllerCommand.AlterBrokerSettings request, ClusterMetadata metadata) {
+    private ControllerResult alterBrokerSettings(ControllerCommand.AlterBrokerSettings request, ClusterMetadata metadata) {
         OptionalInt broker = request.brokerId();
         if (broker.isPresent() && metadata.broker(broker.getAsInt()).isEmpty()) {
-            return new Answer(new ControllerReply.UnknownBroker(broker.getAsInt()));
+            return new Respond(new ControllerReply.UnknownBroker(broker.getAsInt()));
         }
         DynamicSettings before = metadata.brokerSettings();
         NavigableMap<String, String> given;
         try {
             given = DynamicSettings.altered(before.givenTo(broker), request.settings(), request.reset());
         } catch (IllegalArgumentException e) {
-            return new Answer(new ControllerReply.InvalidBrokerSettings(String.valueOf(e.getMessage())));
+            return new Respond(new ControllerReply.InvalidBrokerSettings(String.valueOf(e.getMessage())));
         }
         DynamicSettings after = before.with(broker, given);
         Optional<String> problem = Stream.concat(request.settings().keySet().stream(), request.reset().stream())
@@ -327,10 +313,10 @@ final class ControllerDecisions {
                         .flatMap(settings -> configuration.problemWith(settings).stream())
                         .findFirst());
         if (problem.isPresent()) {
-            return new Answer(new ControllerReply.InvalidBrokerSettings(problem.get()));
+            return new Respond(new ControllerReply.InvalidBrokerSettings(problem.get()));
         }
         return after.equals(before)
-                ? new Answer(new ControllerReply.Changed(0, metadata.appliedIndex()))
+                ? new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()))
                 : new Submit(new MetadataCommand.SetBrokerSettings(metadata.controllerEpoch(), broker, given));
     }
 
@@ -343,12 +329,12 @@ final class ControllerDecisions {
     }
 
     /** Told again and again, so most often there is nothing left to do. */
-    private static Decision completeReassignments(
+    private static ControllerResult completeReassignments(
             ControllerCommand.CompleteReassignments request, ClusterMetadata metadata) {
         List<MetadataCommand.PartitionReassigned> open =
                 request.partitions().stream().filter(metadata::isOpen).toList();
         return open.isEmpty()
-                ? new Answer(new ControllerReply.Changed(0, metadata.appliedIndex()))
+                ? new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()))
                 : new Submit(new MetadataCommand.CompleteReassignments(metadata.controllerEpoch(), open));
     }
 

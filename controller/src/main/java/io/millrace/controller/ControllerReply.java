@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.partition.serialization.SerialName;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaBalancer;
@@ -30,18 +31,24 @@ public sealed interface ControllerReply extends ControlMessage {
 
     // Done.
 
+    @SerialName("controller-reply.topic-created")
     record TopicCreated(TopicMetadata topic, long metadataIndex) implements Committed {}
 
+    @SerialName("controller-reply.topic-altered")
     record TopicAltered(TopicMetadata topic, long metadataIndex) implements Committed {}
 
+    @SerialName("controller-reply.topic-deleted")
     record TopicDeleted(String name, long topicId, long metadataIndex) implements Committed {}
 
+    @SerialName("controller-reply.broker-registered")
     record BrokerRegistered(String clusterId, long metadataIndex) implements Committed {}
 
     /** The ids from {@code firstId} on, {@code count} of them, are the asker's alone. */
+    @SerialName("controller-reply.producer-ids-allocated")
     record ProducerIdsAllocated(long firstId, int count, long metadataIndex) implements Committed {}
 
     /** That broker leads, or is about to. */
+    @SerialName("controller-reply.leader-transferred")
     record LeaderTransferred(String topic, int partition, int brokerId) implements ControllerReply {}
 
     /**
@@ -50,6 +57,7 @@ public sealed interface ControllerReply extends ControlMessage {
      * @param carried what each broker carries before, the mean being 1
      * @param carriedAfter and afterwards
      */
+    @SerialName("controller-reply.leaders-planned")
     record LeadersPlanned(
             List<LeaderMove> moves, NavigableMap<Integer, Double> carried, NavigableMap<Integer, Double> carriedAfter)
             implements ControllerReply {
@@ -66,6 +74,7 @@ public sealed interface ControllerReply extends ControlMessage {
      * @param advised whether brokers differ so much that it is worth doing
      * @param underWay whether it is being done
      */
+    @SerialName("controller-reply.replicas-planned")
     record ReplicasPlanned(
             List<ReplicaMove> moves,
             NavigableMap<Integer, ReplicaBalancer.Share> before,
@@ -85,6 +94,7 @@ public sealed interface ControllerReply extends ControlMessage {
     }
 
     /** So many partitions or brokers are not what they were. */
+    @SerialName("controller-reply.changed")
     record Changed(int count, long metadataIndex) implements Committed {}
 
     /**
@@ -101,6 +111,7 @@ public sealed interface ControllerReply extends ControlMessage {
      * @param replicaBalance the same of replicas
      * @param decisions the last ones, the latest first
      */
+    @SerialName("controller-reply.description")
     record Description(
             int brokerId,
             String phase,
@@ -127,6 +138,7 @@ public sealed interface ControllerReply extends ControlMessage {
      * @param before what each registered broker has, or is to have when what is under way is done
      * @param after the same when this is done as well
      */
+    @SerialName("controller-reply.reassignment-plan")
     record MovePlan(
             List<ReplicaMove> moves,
             NavigableMap<Integer, ReplicaBalancer.Share> before,
@@ -145,57 +157,76 @@ public sealed interface ControllerReply extends ControlMessage {
 
     // Not done, and never will be without a change.
 
+    @SerialName("controller-reply.invalid-topic-name")
     record InvalidTopicName(String name, String problem) implements ControllerReply {}
 
+    @SerialName("controller-reply.invalid-partitions")
     record InvalidPartitions(int partitions, int limit) implements ControllerReply {}
 
     /**
      * @param brokers that could have taken a replica
      */
+    @SerialName("controller-reply.invalid-replication-factor")
     record InvalidReplicationFactor(int replicationFactor, int brokers) implements ControllerReply {}
 
+    @SerialName("controller-reply.invalid-topic-settings")
     record InvalidTopicSettings(String problem) implements ControllerReply {}
 
     /** The brokers that were named for a topic's partitions cannot be had. */
+    @SerialName("controller-reply.invalid-assignment")
     record InvalidAssignment(String problem) implements ControllerReply {}
 
+    @SerialName("controller-reply.invalid-broker-settings")
     record InvalidBrokerSettings(String problem) implements ControllerReply {}
 
+    @SerialName("controller-reply.invalid-request")
     record InvalidRequest(String problem) implements ControllerReply {}
 
+    @SerialName("controller-reply.topic-exists")
     record TopicExists(String name) implements ControllerReply {}
 
+    @SerialName("controller-reply.unknown-topic")
     record UnknownTopic(String name) implements ControllerReply {}
 
+    @SerialName("controller-reply.unknown-partition")
     record UnknownPartition(String topic, int partition, int partitions) implements ControllerReply {}
 
     /** None of that id ever registered. */
+    @SerialName("controller-reply.unknown-broker")
     record UnknownBroker(int brokerId) implements ControllerReply {}
 
+    @SerialName("controller-reply.leader-not-transferred")
     record LeaderNotTransferred(String topic, int partition, int brokerId, TransferFailure why)
             implements ControllerReply {}
 
     /** It makes sense, and is not possible as things are. */
+    @SerialName("controller-reply.rejected")
     record Refused(String problem) implements ControllerReply {}
 
     /** The voter change is not possible or not safe now. */
+    @SerialName("controller-reply.voter-change-rejected")
     record VoterChangeRefused(String problem) implements ControllerReply {}
 
+    @SerialName("controller-reply.wrong-cluster")
     record WrongCluster(String expected, String actual) implements ControllerReply {}
 
     /**
      * @param by where the broker is that uses this id
      */
+    @SerialName("controller-reply.broker-id-taken")
     record BrokerIdTaken(int brokerId, String by) implements ControllerReply {}
 
     // Perhaps later.
 
     /** Surely not done: send it again. */
+    @SerialName("controller-reply.unavailable")
     record Unavailable(String problem) implements ControllerReply {}
 
     /** Perhaps done, perhaps yet to be done. */
+    @SerialName("controller-reply.outcome-unknown")
     record OutcomeUnknown() implements ControllerReply {}
 
     /** This controller does not have that request: it has answered it, or never got it. */
+    @SerialName("controller-reply.no-such-request")
     record NoSuchRequest() implements ControllerReply {}
 }

@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.partition.serialization.SerialName;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -91,6 +92,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
      *
      * @param command as {@link MetadataCodec} writes it
      */
+    @SerialName("metadata.forwarded-proposal")
     record ForwardedProposal(long requestId, String command, ActorRef<ProposalOutcome> replyTo)
             implements ReplicaMessage, ControlMessage {}
 

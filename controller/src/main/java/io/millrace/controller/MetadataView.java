@@ -51,7 +51,7 @@ public final class MetadataView {
     }
 
     /** Under the lock of {@link #subscribe}: else a new subscriber might get the present state after a later one. */
-    synchronized void publish(State next) {
+    public synchronized void publish(State next) {
         if (!next.equals(state)) {
             state = next;
             subscribers.forEach(subscriber -> subscriber.tell(next));

@@ -1,8 +1,7 @@
 package io.millrace.controller;
 
-import io.millrace.controller.ControllerDecisions.Answer;
-import io.millrace.controller.ControllerDecisions.Decision;
-import io.millrace.controller.ControllerDecisions.Submit;
+import io.millrace.controller.ControllerResult.Respond;
+import io.millrace.controller.ControllerResult.Submit;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
@@ -35,7 +34,7 @@ final class MoveDecisions {
         this.quorumPlanner = quorumPlanner;
     }
 
-    Decision reassign(
+    ControllerResult reassign(
             ControllerCommand.ReassignPartitions request,
             ClusterMetadata metadata,
             LiveBrokers live,
@@ -44,7 +43,7 @@ final class MoveDecisions {
     }
 
     /** @param chosen whether somebody wants just these brokers: then it stays so, whatever the cluster is moving the partition for */
-    private Decision reassign(
+    private ControllerResult reassign(
             ControllerCommand.ReassignPartitions request,
             boolean chosen,
             ClusterMetadata metadata,
@@ -58,11 +57,11 @@ final class MoveDecisions {
         for (ControllerCommand.Destination destination : request.destinations()) {
             Optional<TopicMetadata> found = metadata.topic(destination.topic());
             if (found.isEmpty()) {
-                return new Answer(new ControllerReply.UnknownTopic(destination.topic()));
+                return new Respond(new ControllerReply.UnknownTopic(destination.topic()));
             }
             TopicMetadata topic = found.get();
             if (!topic.hasPartition(destination.partition())) {
-                return new Answer(new ControllerReply.UnknownPartition(
+                return new Respond(new ControllerReply.UnknownPartition(
                         topic.name(), destination.partition(), topic.partitionCount()));
             }
             String name = topic.name() + "-" + destination.partition();
@@ -74,7 +73,7 @@ final class MoveDecisions {
                     : problemWith(topic, destination, metadata, live)
                             .or(() -> request.replace() ? Optional.empty() : conflict(topic, destination));
             if (problem.isPresent()) {
-                return new Answer(problem.get());
+                return new Respond(problem.get());
             }
             List<Integer> to =
                     destination.brokers().isEmpty() ? topic.replicas(destination.partition()) : destination.brokers();
@@ -93,21 +92,21 @@ final class MoveDecisions {
                 metadata.controllerEpoch(),
                 moves.stream().map(ReplicaMove::toTarget).toList());
         ControllerReply.MovePlan plan = planOf(moves, metadata, weights);
-        return moves.isEmpty() || request.dryRun() ? new Answer(plan) : new Submit(command, Optional.of(plan));
+        return moves.isEmpty() || request.dryRun() ? new Respond(plan) : new Submit(command, Optional.of(plan));
     }
 
-    Decision setReplicationFactor(
+    ControllerResult setReplicationFactor(
             ControllerCommand.SetReplicationFactor request,
             ClusterMetadata metadata,
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
         Optional<TopicMetadata> topic = metadata.topic(request.topic());
         if (topic.isEmpty()) {
-            return new Answer(new ControllerReply.UnknownTopic(request.topic()));
+            return new Respond(new ControllerReply.UnknownTopic(request.topic()));
         }
         int brokers = ReplicaMoves.candidates(metadata, live.ids()).size();
         if (request.replicationFactor() < 1 || request.replicationFactor() > brokers) {
-            return new Answer(new ControllerReply.InvalidReplicationFactor(request.replicationFactor(), brokers));
+            return new Respond(new ControllerReply.InvalidReplicationFactor(request.replicationFactor(), brokers));
         }
         List<List<Integer>> resized =
                 ReplicaMoves.resized(metadata, live.ids(), live.full(), topic.get(), request.replicationFactor());
@@ -196,14 +195,14 @@ final class MoveDecisions {
     }
 
     /** The mark is all that is written: the moves follow from it. */
-    Decision setState(
+    ControllerResult setState(
             ControllerCommand.SetBrokerState request,
             ClusterMetadata metadata,
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
         int broker = request.brokerId();
         if (metadata.broker(broker).isEmpty()) {
-            return new Answer(new ControllerReply.UnknownBroker(broker));
+            return new Respond(new ControllerReply.UnknownBroker(broker));
         }
         MetadataCommand command =
                 new MetadataCommand.SetBrokerState(metadata.controllerEpoch(), broker, request.state());
@@ -224,7 +223,7 @@ final class MoveDecisions {
         }
         ControllerReply.MovePlan plan = planOf(moves.moves(), metadata, weights);
         return request.dryRun() || metadata.stateOf(broker) == request.state()
-                ? new Answer(plan)
+                ? new Respond(plan)
                 : new Submit(command, Optional.of(plan));
     }
 
@@ -244,10 +243,10 @@ final class MoveDecisions {
                 + (more > 0 ? " and " + more + " more" : "");
     }
 
-    Decision unregister(ControllerCommand.UnregisterBroker request, ClusterMetadata metadata, LiveBrokers live) {
+    ControllerResult unregister(ControllerCommand.UnregisterBroker request, ClusterMetadata metadata, LiveBrokers live) {
         int broker = request.brokerId();
         if (metadata.broker(broker).isEmpty()) {
-            return new Answer(new ControllerReply.UnknownBroker(broker));
+            return new Respond(new ControllerReply.UnknownBroker(broker));
         }
         if (metadata.quorum().includes(broker)) {
             return refuse("broker " + broker
@@ -280,7 +279,7 @@ final class MoveDecisions {
                 metadata.appliedIndex());
     }
 
-    private static Answer refuse(String problem) {
-        return new Answer(new ControllerReply.Refused(problem));
+    private static Respond refuse(String problem) {
+        return new Respond(new ControllerReply.Refused(problem));
     }
 }

@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.partition.serialization.SerialName;
 import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import io.millrace.controller.metadata.MetadataResult;
@@ -18,6 +19,7 @@ public sealed interface ProposalOutcome extends ControlMessage {
      * @param index of its log entry
      * @param result which may be a refusal
      */
+    @SerialName("metadata-outcome.applied")
     record Applied(
             long requestId,
             long index,
@@ -43,14 +45,18 @@ public sealed interface ProposalOutcome extends ControlMessage {
             implements ProposalOutcome {}
 
     /** Surely not done: nobody leads the metadata just now, as far as is known here. */
+    @SerialName("metadata-outcome.no-leader")
     record NoLeader(long requestId) implements ProposalOutcome {}
 
     /** Surely not done: so many proposals wait already. */
+    @SerialName("metadata-outcome.overloaded")
     record Overloaded(long requestId, int limit) implements ProposalOutcome {}
 
     /** Surely not done: the replica has stopped for good. */
+    @SerialName("metadata-outcome.replica-failed")
     record ReplicaFailed(long requestId, String problem) implements ProposalOutcome {}
 
     /** Leadership was lost after the command was appended: it may yet be committed, or be gone. */
+    @SerialName("metadata-outcome.outcome-unknown")
     record OutcomeUnknown(long requestId) implements ProposalOutcome {}
 }

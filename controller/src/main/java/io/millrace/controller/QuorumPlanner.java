@@ -1,8 +1,7 @@
 package io.millrace.controller;
 
-import io.millrace.controller.ControllerDecisions.Answer;
-import io.millrace.controller.ControllerDecisions.Decision;
-import io.millrace.controller.ControllerDecisions.Submit;
+import io.millrace.controller.ControllerResult.Respond;
+import io.millrace.controller.ControllerResult.Submit;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
@@ -60,9 +59,9 @@ final class QuorumPlanner {
     }
 
     /** An operator's request to make a broker a voter. */
-    Decision add(int broker) {
+    ControllerResult add(int broker) {
         if (metadata.broker(broker).isEmpty()) {
-            return new Answer(new ControllerReply.UnknownBroker(broker));
+            return new Respond(new ControllerReply.UnknownBroker(broker));
         } else if (quorum.target().contains(broker)) {
             return unchanged();
         } else if (!live.contains(broker)) {
@@ -77,10 +76,10 @@ final class QuorumPlanner {
     }
 
     /** An operator's request to demote a voter. Another broker replaces it if the quorum would become too small. */
-    Decision remove(int broker) {
+    ControllerResult remove(int broker) {
         if (!quorum.target().contains(broker)) {
             boolean known = metadata.broker(broker).isPresent() || quorum.includes(broker);
-            return known ? unchanged() : new Answer(new ControllerReply.UnknownBroker(broker));
+            return known ? unchanged() : new Respond(new ControllerReply.UnknownBroker(broker));
         }
         NavigableSet<Integer> excluded = with(quorum.excluded(), broker);
         NavigableSet<Integer> rest = without(quorum.target(), broker);
@@ -158,7 +157,7 @@ final class QuorumPlanner {
         return metadata.broker(broker).flatMap(BrokerRegistration::rack);
     }
 
-    private Decision submitIfSafe(NavigableSet<Integer> target, NavigableSet<Integer> excluded) {
+    private ControllerResult submitIfSafe(NavigableSet<Integer> target, NavigableSet<Integer> excluded) {
         List<Integer> healthy = target.stream()
                 .filter(voter -> live.contains(voter) && !quorum.recovering().contains(voter))
                 .toList();
@@ -172,12 +171,12 @@ final class QuorumPlanner {
         return new MetadataCommand.SetVoters(metadata.controllerEpoch(), target, excluded);
     }
 
-    private Decision unchanged() {
-        return new Answer(new ControllerReply.Changed(0, metadata.appliedIndex()));
+    private ControllerResult unchanged() {
+        return new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()));
     }
 
-    private static Decision refuse(String problem) {
-        return new Answer(new ControllerReply.VoterChangeRefused(problem));
+    private static ControllerResult refuse(String problem) {
+        return new Respond(new ControllerReply.VoterChangeRefused(problem));
     }
 
     private static int largestOddUpTo(int limit) {

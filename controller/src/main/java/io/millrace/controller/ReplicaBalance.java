@@ -72,7 +72,7 @@ final class ReplicaBalance {
     }
 
     /** @param mode begin or stop */
-    ControllerDecisions.Decision decide(
+    ControllerResult decide(
             ControllerCommand.RebalanceReplicas.Mode mode,
             ClusterMetadata metadata,
             LiveBrokers live,
@@ -81,14 +81,14 @@ final class ReplicaBalance {
         ReplicaBalancer.Plan plan =
                 ReplicaBalancer.plan(metadata, live.ids(), live.full(), now, begins ? MOVES_MAX : 0);
         if (begins && plan.obstacle().isPresent()) {
-            return new ControllerDecisions.Answer(refused(plan.obstacle().get()));
+            return new ControllerResult.Respond(refused(plan.obstacle().get()));
         }
         ControllerReply.ReplicasPlanned told = told(plan, metadata, begins);
         if (metadata.rebalancing() == begins) {
-            return new ControllerDecisions.Answer(told);
+            return new ControllerResult.Respond(told);
         }
         weights = Optional.of(now);
-        return new ControllerDecisions.Submit(
+        return new ControllerResult.Submit(
                 new MetadataCommand.SetRebalancing(metadata.controllerEpoch(), begins), Optional.of(told));
     }
 

@@ -1,36 +1,33 @@
 /**
- * Who decides what the cluster looks like, and how every broker comes to know it.
+ * The cluster controller, which decides all changes of the metadata, and the replicated metadata itself.
  *
  * <pre>
- *   front door of any broker                          every broker
- *        │ ControllerCommand                          ┌───────────────────────────────────────────────┐
- *        ▼ (singleton proxy)                          │ MetadataReplica        MetadataView           │
- *   Controller ── ControllerDecisions (pure) ──┐      │  applies in order  ──▶  current(), caughtUp() │──▶ anyone
- *   one in the cluster                         │      │  to ClusterMetadata     any thread reads      │
- *        ▲                                     │      │      ▲ │                                      │
- *        │ BrokerLiveness (who is reachable)   └─────▶│      │ ▼ RaftCommand / RaftEvent              │
- *        │                    Propose(command, epoch) │    RaftActor of the group __metadata          │
- *        └── ProposalOutcome ◀────────────────────────│                                               │
- *                                                     └───────────────────────────────────────────────┘
+ *  any broker ── ControllerCommand ──▶ Controller (one per cluster) ── ControllerDecisions (pure)
+ *                                         │ MetadataCommand   ▲ ProposalOutcome
+ *                                         ▼                   │
+ *  every broker:                       MetadataReplica (Raft group __metadata) ──▶ MetadataView ──▶ any thread
  * </pre>
  *
- * <p><b>The controller holds no state that matters.</b> What it decides becomes true when the Raft group {@code __metadata}
- * has committed it and not before; the next controller finds it there. A singleton with a journal of its own would lose
- * everything when it moves to another broker.
+ * <p>Start with {@code metadata.ClusterMetadata}, then read {@code quorum.MetadataReplica}, {@code ControllerDecisions}
+ * and {@code Controller}. The subpackages are:
  *
- * <p><b>Two controllers can do no harm.</b> Cluster Singleton keeps it to one as long as all see the same cluster; in a split
- * there may be two. {@link io.millrace.controller.metadata} says how the epoch in each command lets only one through.
+ * <ul>
+ *   <li>{@code api}, {@code config}: the controller's requests, replies and settings
+ *   <li>{@code metadata} (pure), {@code quorum}: the metadata state machine and its replication
+ *   <li>{@code balance} (pure), {@code leaders}: load reports, leader balancing and leadership transfers
+ *   <li>{@code placement} (pure), {@code reassignment}: where replicas belong, and when they are reassigned
+ *   <li>{@code liveness}: which brokers are reachable
+ * </ul>
  *
- * <p><b>One decision at a time.</b> The controller proposes the next command when the one before is applied on its own broker, so
- * every decision knows of all earlier ones and placement stays even. Commands are rare and a round is a few
- * milliseconds; creating a topic of any size is one command.
+ * <p><b>The controller has no durable state.</b> A decision takes effect when the metadata quorum has committed it, and
+ * the next controller finds it there. A singleton's own journal would be lost when the singleton moves.
  *
- * <p><b>What the caller may do next</b> is in the name of each {@link io.millrace.controller.ControllerReply}: surely not
- * done, perhaps done, or never possible.
+ * <p><b>Two controllers are harmless.</b> Cluster Singleton may run two during a network partition. Every command
+ * carries a controller epoch, and the state machine accepts only the current one.
  *
- * <p>To be read in this order: {@link io.millrace.controller.metadata.ClusterMetadata},
- * {@link io.millrace.controller.MetadataReplica}, {@link io.millrace.controller.ControllerDecisions},
- * {@link io.millrace.controller.Controller}.
+ * <p><b>Decisions are serial.</b> The controller proposes a command only after its own broker has applied the previous
+ * one. Each decision therefore sees all earlier ones, which keeps placement even. Commands are rare, one takes a few
+ * milliseconds, and creating a topic of any size is one command.
  */
 @NullMarked
 package io.millrace.controller;

@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.partition.serialization.NamedCborSerializer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -7,7 +8,6 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.Adapter;
 import akka.serialization.Serialization;
 import akka.serialization.SerializationExtension;
-import akka.serialization.jackson.JacksonCborSerializer;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.PartitionLoad;
@@ -229,7 +229,7 @@ class ControlMessagesTest {
     @MethodSource("messages")
     void aMessageArrivesAsItWasSent(ControlMessage message) {
         Serialization serialization = SerializationExtension.get(Adapter.toClassic(KIT.system()));
-        assertThat(serialization.findSerializerFor(message)).isInstanceOf(JacksonCborSerializer.class);
+        assertThat(serialization.findSerializerFor(message)).isInstanceOf(NamedCborSerializer.class);
 
         assertThat(KIT.serializationTestKit().verifySerialization(message, false))
                 .isEqualTo(message);

@@ -43,7 +43,7 @@ class ControllerDecisionsTest {
     void aTopicIsPlacedOnTheBrokersThatAreRegisteredAndAlive() {
         // Broker 2 is down, broker 9 has not registered yet.
         assertThat(create(cluster(1, 2, 3), live(1, 3, 9), "orders", 2, 2))
-                .isEqualTo(new ControllerDecisions.Submit(
+                .isEqualTo(new ControllerResult.Submit(
                         Samples.createTopic(1, "orders", 2, List.of(List.of(1, 3), List.of(3, 1)))));
     }
 
@@ -55,15 +55,15 @@ class ControllerDecisionsTest {
                 .isEqualTo(2);
     }
 
-    private static int replicationFactorOf(ControllerDecisions.Decision decision) {
-        return ((MetadataCommand.CreateTopic) ((ControllerDecisions.Submit) decision).command()).replicationFactor();
+    private static int replicationFactorOf(ControllerResult decision) {
+        return ((MetadataCommand.CreateTopic) ((ControllerResult.Submit) decision).command()).replicationFactor();
     }
 
     @Test
     void theSettingsOfATopicGoIntoTheMetadataAsTheyWereGiven() {
         Map<String, String> given = Map.of("flush.policy", "interval", "flush.interval.ms", "50");
 
-        var decided = (ControllerDecisions.Submit) createWith(given);
+        var decided = (ControllerResult.Submit) createWith(given);
         assertThat(((MetadataCommand.CreateTopic) decided.command()).settings()).isEqualTo(given);
     }
 
@@ -87,16 +87,16 @@ class ControllerDecisionsTest {
     void settingsOfBrokersAreGivenToOneOrAll() {
         ClusterMetadata metadata = cluster(1, 2);
         assertThat(configure(metadata, OptionalInt.empty(), Map.of("a", "1"), List.of()))
-                .isEqualTo(new ControllerDecisions.Submit(new MetadataCommand.SetBrokerSettings(
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.SetBrokerSettings(
                         1, OptionalInt.empty(), new TreeMap<>(Map.of("a", "1")))));
         ClusterMetadata given = apply(
                 metadata,
                 new MetadataCommand.SetBrokerSettings(1, OptionalInt.of(2), new TreeMap<>(Map.of("a", "1", "b", "2"))));
         assertThat(configure(given, OptionalInt.of(2), Map.of("c", "3"), List.of("a", "never")))
-                .isEqualTo(new ControllerDecisions.Submit(new MetadataCommand.SetBrokerSettings(
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.SetBrokerSettings(
                         1, OptionalInt.of(2), new TreeMap<>(Map.of("b", "2", "c", "3")))));
         var unchanged =
-                (ControllerDecisions.Answer) configure(given, OptionalInt.of(2), Map.of("a", "1"), List.of("c"));
+                (ControllerResult.Respond) configure(given, OptionalInt.of(2), Map.of("a", "1"), List.of("c"));
         assertThat(unchanged.reply()).isEqualTo(new ControllerReply.Changed(0, given.appliedIndex()));
     }
 
@@ -123,10 +123,10 @@ class ControllerDecisionsTest {
                         new ControllerReply.InvalidBrokerSettings(
                                 "of-controller is of the controller, which any broker may come to run: set it for all of them"));
         assertThat(configure(metadata, OptionalInt.empty(), Map.of("of-controller", "1"), List.of()))
-                .isInstanceOf(ControllerDecisions.Submit.class);
+                .isInstanceOf(ControllerResult.Submit.class);
     }
 
-    private ControllerDecisions.Decision configure(
+    private ControllerResult configure(
             ClusterMetadata metadata, OptionalInt broker, Map<String, String> settings, List<String> reset) {
         return decisions.decide(
                 new ControllerCommand.AlterBrokerSettings(broker, settings, reset, 1, ANYONE),
@@ -135,7 +135,7 @@ class ControllerDecisionsTest {
                 () -> ReplicaWeights.ALIKE);
     }
 
-    private ControllerDecisions.Decision createWith(Map<String, String> settings) {
+    private ControllerResult createWith(Map<String, String> settings) {
         return decisions.decide(
                 new ControllerCommand.CreateTopic("orders", 1, 1, List.of(), settings, 1, ANYONE),
                 cluster(1),
@@ -146,7 +146,7 @@ class ControllerDecisionsTest {
     @Test
     void aTopicGrowsOntoTheBrokersThatAreAlive() {
         assertThat(alter(Map.of(), List.of(), 4))
-                .isEqualTo(new ControllerDecisions.Submit(new MetadataCommand.AlterTopic(
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.AlterTopic(
                         1,
                         "orders",
                         TOPIC_ID,
@@ -161,7 +161,7 @@ class ControllerDecisionsTest {
     }
 
     private Set<Integer> brokersOf(int replicationFactor, int full) {
-        var decided = (ControllerDecisions.Submit) decisions.decide(
+        var decided = (ControllerResult.Submit) decisions.decide(
                 new ControllerCommand.CreateTopic("t", 6, replicationFactor, List.of(), Map.of(), 1, ANYONE),
                 cluster(1, 2, 3),
                 live(1, 2, 3).withFullDisks(new TreeSet<>(Set.of(full))),
@@ -176,14 +176,14 @@ class ControllerDecisionsTest {
         Supplier<ReplicaWeights> firstIsBusy = () ->
                 ReplicaWeights.of(cluster.situation(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 50_000_000 : 0));
 
-        var created = (ControllerDecisions.Submit) decisions.decide(
+        var created = (ControllerResult.Submit) decisions.decide(
                 new ControllerCommand.CreateTopic("t", 2, 1, List.of(), Map.of(), 1, ANYONE),
                 cluster.metadata,
                 live(1, 2, 3),
                 firstIsBusy);
         assertThat(((MetadataCommand.CreateTopic) created.command()).assignment())
                 .containsExactly(List.of(2), List.of(3));
-        var grown = (ControllerDecisions.Submit) decisions.decide(
+        var grown = (ControllerResult.Submit) decisions.decide(
                 new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 5, List.of(), 1, ANYONE),
                 cluster.metadata,
                 live(1, 2, 3),
@@ -193,7 +193,7 @@ class ControllerDecisionsTest {
 
     @Test
     void settingsOfATopicChangeWithoutTheRest() {
-        var decided = (ControllerDecisions.Submit) alter(Map.of("flush.policy", "os"), List.of("retention.ms"), 0);
+        var decided = (ControllerResult.Submit) alter(Map.of("flush.policy", "os"), List.of("retention.ms"), 0);
         assertThat(decided.command())
                 .isEqualTo(new MetadataCommand.AlterTopic(
                         1, "orders", TOPIC_ID, new TreeMap<>(Map.of("flush.policy", "os")), List.of()));
@@ -201,7 +201,7 @@ class ControllerDecisionsTest {
 
     @Test
     void aChangeThatChangesNothingIsDone() {
-        var answer = (ControllerDecisions.Answer) alter(Map.of("retention.ms", "5"), List.of("retention.bytes"), 2);
+        var answer = (ControllerResult.Respond) alter(Map.of("retention.ms", "5"), List.of("retention.bytes"), 2);
         assertThat(answer.reply()).isInstanceOf(ControllerReply.TopicAltered.class);
     }
 
@@ -244,7 +244,7 @@ class ControllerDecisionsTest {
                 .next();
     }
 
-    private ControllerDecisions.Decision alter(Map<String, String> settings, List<String> reset, int partitions) {
+    private ControllerResult alter(Map<String, String> settings, List<String> reset, int partitions) {
         return decisions.decide(
                 new ControllerCommand.AlterTopic("orders", settings, reset, partitions, List.of(), 1, ANYONE),
                 ordersOnTwo(),
@@ -261,7 +261,7 @@ class ControllerDecisionsTest {
 
     @Test
     void theTopicOfGroupsIsForBrokersToAskFor() {
-        assertThat(create(cluster(1), live(1), "__groups", 8, 0)).isInstanceOf(ControllerDecisions.Submit.class);
+        assertThat(create(cluster(1), live(1), "__groups", 8, 0)).isInstanceOf(ControllerResult.Submit.class);
     }
 
     @Test
@@ -303,7 +303,7 @@ class ControllerDecisionsTest {
                         withOrders(),
                         live(1),
                         () -> ReplicaWeights.ALIKE))
-                .isEqualTo(new ControllerDecisions.Submit(new MetadataCommand.DeleteTopic(1, "orders", 3)));
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.DeleteTopic(1, "orders", 3)));
     }
 
     @Test
@@ -331,7 +331,7 @@ class ControllerDecisionsTest {
     @Test
     void aNewBrokerIsRegistered() {
         assertThat(register(cluster(), live(1), Optional.empty(), broker(1)))
-                .isEqualTo(new ControllerDecisions.Submit(
+                .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker(1))));
     }
 
@@ -347,7 +347,7 @@ class ControllerDecisionsTest {
                 1, "directory-1", new Endpoint("new", 1), new Endpoint("new", 2), Optional.empty());
 
         assertThat(register(cluster(1), twoMembersNamedOne(), Optional.of("c"), moved))
-                .isEqualTo(new ControllerDecisions.Submit(
+                .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.of("directory-1"), moved)));
     }
 
@@ -367,14 +367,14 @@ class ControllerDecisionsTest {
     @Test
     void aBrokerThatHeldReplicasAndLostItsDiskIsLetInWithAnEmptyOne() {
         assertThat(register(withOrders(), live(1), Optional.empty(), broker(1, "second")))
-                .isEqualTo(new ControllerDecisions.Submit(new MetadataCommand.RegisterBroker(
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.RegisterBroker(
                         1, Optional.empty(), Optional.of("directory-1"), broker(1, "second"))));
     }
 
     @Test
     void aBrokerWithANewDiskAndNoReplicasIsLetInOnceItsOldSelfIsGone() {
         assertThat(register(cluster(1), live(1), Optional.empty(), broker(1, "second")))
-                .isEqualTo(new ControllerDecisions.Submit(new MetadataCommand.RegisterBroker(
+                .isEqualTo(new ControllerResult.Submit(new MetadataCommand.RegisterBroker(
                         1, Optional.empty(), Optional.of("directory-1"), broker(1, "second"))));
     }
 
@@ -431,7 +431,7 @@ class ControllerDecisionsTest {
                 .doesNotContain(MetadataResult.Claimed.class);
     }
 
-    private ControllerDecisions.Decision create(
+    private ControllerResult create(
             ClusterMetadata metadata, LiveBrokers live, String name, int partitions, int replicationFactor) {
         return decisions.decide(
                 new ControllerCommand.CreateTopic(name, partitions, replicationFactor, List.of(), Map.of(), 1, ANYONE),
@@ -446,10 +446,10 @@ class ControllerDecisionsTest {
                 Optional.of("c"), false, "member-1", broker(1, "second"), 1, ANYONE);
 
         assertThat(decisions.decide(request, withOrders(), live(1), () -> ReplicaWeights.ALIKE))
-                .isInstanceOf(ControllerDecisions.Submit.class);
+                .isInstanceOf(ControllerResult.Submit.class);
     }
 
-    private ControllerDecisions.Decision register(
+    private ControllerResult register(
             ClusterMetadata metadata, LiveBrokers live, Optional<String> clusterId, BrokerRegistration broker) {
         return decisions.decide(
                 new ControllerCommand.RegisterBroker(clusterId, clusterId.isPresent(), "member-1", broker, 1, ANYONE),
@@ -458,8 +458,8 @@ class ControllerDecisionsTest {
                 () -> ReplicaWeights.ALIKE);
     }
 
-    private static ControllerReply refusal(ControllerDecisions.Decision decision) {
-        return ((ControllerDecisions.Answer) decision).reply();
+    private static ControllerReply refusal(ControllerResult decision) {
+        return ((ControllerResult.Respond) decision).reply();
     }
 
     private static LiveBrokers twoMembersNamedOne() {

@@ -283,10 +283,10 @@ final class ControllerSimulation {
         if (rule == null || !mayDecide(rule, metadata)) {
             return;
         }
-        ControllerDecisions.Decision decision = request instanceof ControllerCommand.RebalanceReplicas rebalance
+        ControllerResult decision = request instanceof ControllerCommand.RebalanceReplicas rebalance
                 ? rule.balance.decide(rebalance.mode(), metadata, live(), ReplicaWeights.ALIKE)
                 : decisions.decide(request, metadata, live(), () -> ReplicaWeights.ALIKE);
-        if (decision instanceof ControllerDecisions.Submit submit) {
+        if (decision instanceof ControllerResult.Submit submit) {
             propose(rule, submit.command());
         }
     }

@@ -174,7 +174,7 @@ class MetadataCodecTest {
     }
 
     private static List<String> golden(String name) throws IOException {
-        try (InputStream file = MetadataCodecTest.class.getResourceAsStream(name)) {
+        try (InputStream file = MetadataCodecTest.class.getResourceAsStream("/io/millrace/controller/" + name)) {
             return new String(Objects.requireNonNull(file).readAllBytes(), StandardCharsets.UTF_8)
                     .lines()
                     .toList();

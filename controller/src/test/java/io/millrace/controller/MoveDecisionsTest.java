@@ -7,9 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
-import io.millrace.controller.ControllerDecisions.Answer;
-import io.millrace.controller.ControllerDecisions.Decision;
-import io.millrace.controller.ControllerDecisions.Submit;
+import io.millrace.controller.ControllerResult.Respond;
+import io.millrace.controller.ControllerResult.Submit;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
@@ -38,11 +37,11 @@ class MoveDecisionsTest {
             cluster(Set.of(1, 2, 3), 1, 2, 3, 4),
             Samples.createTopic(1, "orders", 3, List.of(List.of(1, 2, 3), List.of(2, 3, 1))));
 
-    private Decision reassign(ClusterMetadata known, boolean dryRun, ControllerCommand.Destination... to) {
+    private ControllerResult reassign(ClusterMetadata known, boolean dryRun, ControllerCommand.Destination... to) {
         return reassign(known, false, dryRun, to);
     }
 
-    private Decision reassign(
+    private ControllerResult reassign(
             ClusterMetadata known, boolean replace, boolean dryRun, ControllerCommand.Destination... to) {
         return decisions.decide(
                 new ControllerCommand.ReassignPartitions(List.of(to), replace, dryRun, 1, ANYONE),
@@ -55,7 +54,7 @@ class MoveDecisionsTest {
         return new ControllerCommand.Destination(topic, partition, List.of(brokers));
     }
 
-    private Decision drain(ClusterMetadata known, LiveBrokers live, int broker, boolean dryRun) {
+    private ControllerResult drain(ClusterMetadata known, LiveBrokers live, int broker, boolean dryRun) {
         return decisions.decide(
                 new ControllerCommand.SetBrokerState(broker, BrokerState.DRAINING, dryRun, 1, ANYONE),
                 known,
@@ -63,16 +62,16 @@ class MoveDecisionsTest {
                 () -> ReplicaWeights.ALIKE);
     }
 
-    private Decision unregister(ClusterMetadata known, LiveBrokers live, int broker) {
+    private ControllerResult unregister(ClusterMetadata known, LiveBrokers live, int broker) {
         return decisions.decide(
                 new ControllerCommand.UnregisterBroker(broker, 1, ANYONE), known, live, () -> ReplicaWeights.ALIKE);
     }
 
-    private static ControllerReply answer(Decision decision) {
-        return ((Answer) decision).reply();
+    private static ControllerReply answer(ControllerResult decision) {
+        return ((Respond) decision).reply();
     }
 
-    private static String problem(Decision decision) {
+    private static String problem(ControllerResult decision) {
         return ((ControllerReply.Refused) answer(decision)).problem();
     }
 
@@ -229,7 +228,7 @@ class MoveDecisionsTest {
 
     // Replication factors.
 
-    private Decision resize(ClusterMetadata known, LiveBrokers live, String topic, int replicationFactor) {
+    private ControllerResult resize(ClusterMetadata known, LiveBrokers live, String topic, int replicationFactor) {
         return decisions.decide(
                 new ControllerCommand.SetReplicationFactor(topic, replicationFactor, false, false, 1, ANYONE),
                 known,
@@ -248,7 +247,7 @@ class MoveDecisionsTest {
                 .as("broker 3 is away")
                 .containsExactly(1, 2);
         assertThat(fewer.topic("orders").orElseThrow().wanted(1)).containsExactly(2, 1);
-        assertThat(resize(metadata, ALL, "orders", 3)).as("as it is").isInstanceOf(Answer.class);
+        assertThat(resize(metadata, ALL, "orders", 3)).as("as it is").isInstanceOf(Respond.class);
     }
 
     @Test
@@ -288,7 +287,7 @@ class MoveDecisionsTest {
                 .containsExactly(
                         "orders-0 from 1,2,3 to 1,2,4: broker 3 is drained",
                         "orders-1 from 2,3,1 to 2,4,1: broker 3 is drained");
-        assertThat(drain(metadata, ALL, 3, true)).isInstanceOf(Answer.class);
+        assertThat(drain(metadata, ALL, 3, true)).isInstanceOf(Respond.class);
     }
 
     @Test
@@ -334,7 +333,7 @@ class MoveDecisionsTest {
     @Test
     void whatIsSoAlreadyIsNotWrittenAgain() {
         ClusterMetadata draining = apply(metadata, new MetadataCommand.SetBrokerState(1, 3, BrokerState.DRAINING));
-        assertThat(drain(draining, ALL, 3, false)).isInstanceOf(Answer.class);
+        assertThat(drain(draining, ALL, 3, false)).isInstanceOf(Respond.class);
     }
 
     // Giving up.

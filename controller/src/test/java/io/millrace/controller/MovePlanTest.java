@@ -38,8 +38,8 @@ class MovePlanTest {
             apply(cluster(1, 2, 3), Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(2, 3))));
 
     private ControllerReply.MovePlan planned(ControllerCommand.Request request, ClusterMetadata known) {
-        ControllerDecisions.Answer answer =
-                (ControllerDecisions.Answer) decisions.decide(request, known, live(1, 2, 3), this::weights);
+        ControllerResult.Respond answer =
+                (ControllerResult.Respond) decisions.decide(request, known, live(1, 2, 3), this::weights);
         return (ControllerReply.MovePlan) answer.reply();
     }
 

@@ -28,25 +28,25 @@ class NamedBrokersTest {
     private ClusterMetadata metadata = cluster(1, 2, 3, 4);
     private LiveBrokers live = live(1, 2, 3, 4);
 
-    private ControllerDecisions.Decision create(int partitions, int replicationFactor, List<List<Integer>> named) {
+    private ControllerResult create(int partitions, int replicationFactor, List<List<Integer>> named) {
         return decide(
                 new ControllerCommand.CreateTopic("orders", partitions, replicationFactor, named, Map.of(), 1, ANYONE));
     }
 
-    private ControllerDecisions.Decision grow(int partitions, List<List<Integer>> named) {
+    private ControllerResult grow(int partitions, List<List<Integer>> named) {
         return decide(new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), partitions, named, 1, ANYONE));
     }
 
-    private ControllerDecisions.Decision decide(ControllerCommand.Request request) {
+    private ControllerResult decide(ControllerCommand.Request request) {
         return decisions.decide(request, metadata, live, () -> ReplicaWeights.ALIKE);
     }
 
-    private static MetadataCommand command(ControllerDecisions.Decision decision) {
-        return ((ControllerDecisions.Submit) decision).command();
+    private static MetadataCommand command(ControllerResult decision) {
+        return ((ControllerResult.Submit) decision).command();
     }
 
-    private static String problem(ControllerDecisions.Decision decision) {
-        return ((ControllerReply.InvalidAssignment) ((ControllerDecisions.Answer) decision).reply()).problem();
+    private static String problem(ControllerResult decision) {
+        return ((ControllerReply.InvalidAssignment) ((ControllerResult.Respond) decision).reply()).problem();
     }
 
     @Test
@@ -65,11 +65,11 @@ class NamedBrokersTest {
                 .isEqualTo("brokers are named for 2 partitions, and the new ones are 0 to 2");
         assertThat(problem(create(0, 3, named))).isEqualTo("partition 0 has 2 replicas, not 3");
         assertThat(problem(create(0, -1, named))).isEqualTo("partition 0 has 2 replicas, not -1");
-        assertThat(((ControllerDecisions.Answer) create(0, 0, List.of())).reply())
+        assertThat(((ControllerResult.Respond) create(0, 0, List.of())).reply())
                 .as("neither a number nor brokers")
                 .isEqualTo(new ControllerReply.InvalidPartitions(0, LIMIT));
         List<List<Integer>> tooMany = List.of(List.of(1), List.of(1), List.of(1), List.of(1), List.of(1), List.of(1));
-        assertThat(((ControllerDecisions.Answer) create(0, 0, tooMany)).reply())
+        assertThat(((ControllerResult.Respond) create(0, 0, tooMany)).reply())
                 .isEqualTo(new ControllerReply.InvalidPartitions(6, LIMIT));
     }
 
@@ -110,7 +110,7 @@ class NamedBrokersTest {
 
         assertThat(growth).isEqualTo(new MetadataCommand.AlterTopic(1, "orders", before.id(), new TreeMap<>(), named));
         metadata = apply(metadata, growth);
-        assertThat(((ControllerDecisions.Answer) grow(3, named)).reply())
+        assertThat(((ControllerResult.Respond) grow(3, named)).reply())
                 .as("asked again, since the answer was lost")
                 .isInstanceOf(ControllerReply.TopicAltered.class);
         assertThat(problem(grow(3, List.of(List.of(4, 3), List.of(3, 1)))))

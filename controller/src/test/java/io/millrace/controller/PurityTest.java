@@ -1,19 +1,25 @@
 package io.millrace.controller;
 
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** What decides stays free of actors, threads, clocks and I/O: all replicas must come to the same result. */
+/** Architecture rules. Decision logic uses no actors, threads, clocks or I/O, so that it is deterministic. */
 @AnalyzeClasses(packages = "io.millrace.controller", importOptions = ImportOption.DoNotIncludeTests.class)
 class PurityTest {
 
     @ArchTest
-    static final ArchRule metadataDependsOnNothingButPlainJavaAndTheRulesForNames = classes()
+    static final ArchRule PACKAGES_HAVE_NO_CYCLES =
+            slices().matching("io.millrace.(**)").should().beFreeOfCycles();
+
+    @ArchTest
+    static final ArchRule METADATA_IS_PURE = classes()
             .that()
             .resideInAPackage("io.millrace.controller.metadata..")
             .should()
@@ -21,8 +27,8 @@ class PurityTest {
             .resideInAnyPackage(
                     "io.millrace.controller.metadata..",
                     "io.millrace.protocol",
-                    "io.millrace.protocol.record", // how batches may be compressed
-                    // Without subpackages: java.util.concurrent stays out.
+                    "io.millrace.protocol.record", // compression types
+                    // Without subpackages, which excludes java.util.concurrent.
                     "java.lang",
                     "java.util",
                     "java.util.function",
@@ -31,7 +37,7 @@ class PurityTest {
                     "com.google.errorprone.annotations..");
 
     @ArchTest
-    static final ArchRule balancingDependsOnNothingButTheMetadata = classes()
+    static final ArchRule BALANCE_DEPENDS_ONLY_ON_METADATA = classes()
             .that()
             .resideInAPackage("io.millrace.controller.balance..")
             .should()
@@ -43,12 +49,12 @@ class PurityTest {
                     "java.util",
                     "java.util.function",
                     "java.util.stream",
-                    "com.fasterxml.jackson.annotation", // how reports are written
+                    "com.fasterxml.jackson.annotation", // the encoding of load reports
                     "org.jspecify..",
                     "com.google.errorprone.annotations..");
 
     @ArchTest
-    static final ArchRule placingDependsOnNothingButTheMetadataAndWhatBrokersCarry = classes()
+    static final ArchRule PLACEMENT_DEPENDS_ONLY_ON_METADATA_AND_BALANCE = classes()
             .that()
             .resideInAPackage("io.millrace.controller.placement..")
             .should()
@@ -65,17 +71,14 @@ class PurityTest {
                     "com.google.errorprone.annotations..");
 
     @ArchTest
-    static final ArchRule decisionsAreMadeWithoutActorsOrClocks = noClasses()
-            .that()
-            .haveSimpleNameStartingWith("ControllerDecisions")
-            .or()
-            .haveSimpleName("LiveBrokers")
-            .or()
-            .haveSimpleName("MoveDecisions")
-            .or()
-            .haveSimpleName("NamedBrokers")
-            .or()
-            .haveSimpleName("UnaskedMoves")
+    static final ArchRule DECISIONS_USE_NO_ACTORS_OR_CLOCKS = noClasses()
+            .that(belongToAnyOf(
+                    ControllerDecisions.class,
+                    ControllerResult.class,
+                    LiveBrokers.class,
+                    MoveDecisions.class,
+                    NamedBrokers.class,
+                    UnaskedMoves.class))
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("akka..", "java.time..", "java.nio..", "java.util.concurrent..");

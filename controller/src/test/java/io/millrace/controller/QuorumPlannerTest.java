@@ -4,9 +4,8 @@ import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.controller.ControllerDecisions.Answer;
-import io.millrace.controller.ControllerDecisions.Decision;
-import io.millrace.controller.ControllerDecisions.Submit;
+import io.millrace.controller.ControllerResult.Respond;
+import io.millrace.controller.ControllerResult.Submit;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -32,7 +31,7 @@ class QuorumPlannerTest {
         return metadata.quorum().target();
     }
 
-    private void submit(Decision decision) {
+    private void submit(ControllerResult decision) {
         metadata = apply(metadata, ((Submit) decision).command());
     }
 
@@ -45,8 +44,8 @@ class QuorumPlannerTest {
         metadata = apply(metadata, new MetadataCommand.SetBrokerState(1, broker, BrokerState.DRAINING));
     }
 
-    private static String refusal(Decision decision) {
-        return ((ControllerReply.VoterChangeRefused) ((Answer) decision).reply()).problem();
+    private static String refusal(ControllerResult decision) {
+        return ((ControllerReply.VoterChangeRefused) ((Respond) decision).reply()).problem();
     }
 
     @Test
@@ -145,8 +144,8 @@ class QuorumPlannerTest {
 
     @Test
     void onlyARunningActiveRegisteredBrokerIsAdded() {
-        assertThat(planner().add(9)).isEqualTo(new Answer(new ControllerReply.UnknownBroker(9)));
-        assertThat(planner().add(1)).isEqualTo(new Answer(new ControllerReply.Changed(0, metadata.appliedIndex())));
+        assertThat(planner().add(9)).isEqualTo(new Respond(new ControllerReply.UnknownBroker(9)));
+        assertThat(planner().add(1)).isEqualTo(new Respond(new ControllerReply.Changed(0, metadata.appliedIndex())));
         drain(4);
         assertThat(refusal(planner().add(4))).contains("draining");
         live = Set.of(1, 2, 3);

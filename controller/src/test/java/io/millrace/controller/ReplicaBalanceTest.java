@@ -29,7 +29,7 @@ class ReplicaBalanceTest {
     private void begin(ReplicaWeights weights) {
         assertThat(balance.decide(Mode.BEGIN, idle, ALL, weights))
                 .isInstanceOfSatisfying(
-                        ControllerDecisions.Submit.class,
+                        ControllerResult.Submit.class,
                         submit -> assertThat(apply(idle, submit.command())).isEqualTo(going));
     }
 
@@ -47,9 +47,9 @@ class ReplicaBalanceTest {
         LiveBrokers without4 = live(1, 2, 3);
         assertThat(balance.planned(idle, without4, withBusy(1))).isEqualTo(refused);
         assertThat(balance.decide(Mode.BEGIN, idle, without4, withBusy(1)))
-                .isEqualTo(new ControllerDecisions.Answer(refused));
+                .isEqualTo(new ControllerResult.Respond(refused));
         assertThat(balance.decide(Mode.STOP, going, without4, withBusy(1)))
-                .isInstanceOf(ControllerDecisions.Submit.class);
+                .isInstanceOf(ControllerResult.Submit.class);
     }
 
     /** Else a broker that was just given something would look as if it had hardly anything to do, and be given more. */
@@ -106,7 +106,7 @@ class ReplicaBalanceTest {
         List<ReplicaMove> moves = balance.next(going, ALL);
         ClusterMetadata moving = begun(going, moves);
         ReplicaBalance next = new ReplicaBalance(() -> ControllerSettings.DEFAULT.moves());
-        var stop = (ControllerDecisions.Submit) next.decide(Mode.STOP, moving, ALL, withBusy(1));
+        var stop = (ControllerResult.Submit) next.decide(Mode.STOP, moving, ALL, withBusy(1));
         ClusterMetadata stopped = apply(moving, stop.command());
 
         assertThat(new ReplicaBalance(() -> ControllerSettings.DEFAULT.moves()).next(stopped, ALL))
@@ -115,6 +115,6 @@ class ReplicaBalanceTest {
                         back.to().equals(idle.topic(back.topic()).orElseThrow().replicas(back.partition())));
         assertThat(next.decide(Mode.STOP, stopped, ALL, withBusy(1)))
                 .as("asked for again")
-                .isInstanceOf(ControllerDecisions.Answer.class);
+                .isInstanceOf(ControllerResult.Respond.class);
     }
 }

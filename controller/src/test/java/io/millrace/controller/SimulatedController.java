@@ -119,10 +119,10 @@ final class SimulatedController {
         }
         ControllerCommand.Request request = waiting.poll();
         if (request != null) {
-            ControllerDecisions.Decision decision = request instanceof ControllerCommand.RebalanceReplicas rebalance
+            ControllerResult decision = request instanceof ControllerCommand.RebalanceReplicas rebalance
                     ? balance.decide(rebalance.mode(), metadata, live, weights(metadata, live))
                     : decisions.decide(request, metadata, live, () -> weights(metadata, live));
-            if (decision instanceof ControllerDecisions.Submit submit) {
+            if (decision instanceof ControllerResult.Submit submit) {
                 propose(submit.command());
             }
         } else if (looks) {

@@ -25,7 +25,7 @@ record BrokerStamp(
         @JsonProperty(value = "configuredVoters", required = true) Set<Integer> configuredVoters,
         @JsonProperty("cluster") @Nullable ClusterRecord cluster,
         @JsonProperty("registeredAt") @Nullable Long registeredAt) {
-    static final int FORMAT_VERSION = 2;
+    static final int FORMAT_VERSION = 3;
 
     BrokerStamp {
         configuredVoters = new TreeSet<>(configuredVoters);

@@ -35,6 +35,73 @@ final class GroupJson {
             "offset", Fact.OffsetIs.class,
             "offset-gone", Fact.OffsetGone.class);
 
+    /** The type ids of commands. They are part of the wire format and must never change. */
+    static final Map<String, Class<? extends GroupCommand>> COMMAND_TYPES = Map.ofEntries(
+            Map.entry("heartbeat", GroupCommand.Heartbeat.class),
+            Map.entry("leave", GroupCommand.Leave.class),
+            Map.entry("commit", GroupCommand.Commit.class),
+            Map.entry("fetch-offsets", GroupCommand.FetchOffsets.class),
+            Map.entry("list-groups", GroupCommand.ListGroups.class),
+            Map.entry("describe", GroupCommand.Describe.class),
+            Map.entry("delete", GroupCommand.Delete.class));
+
+    /** The type ids of replies. They are part of the wire format and must never change. */
+    static final Map<String, Class<? extends GroupReply>> REPLY_TYPES = Map.ofEntries(
+            Map.entry("rejected", GroupReply.Refused.class),
+            Map.entry("done", GroupReply.Done.class),
+            Map.entry("assigned", GroupReply.Assigned.class),
+            Map.entry("offsets-committed", GroupReply.OffsetsCommitted.class),
+            Map.entry("offsets", GroupReply.Offsets.class),
+            Map.entry("listed", GroupReply.Listed.class),
+            Map.entry("described", GroupReply.Described.class));
+
+    /** The type ids of errors in replies. They are part of the wire format and must never change. */
+    static final Map<String, Class<? extends Failure>> ERROR_TYPES = Map.ofEntries(
+            Map.entry("unknown-topic", Failure.UnknownTopic.class),
+            Map.entry("unknown-partition", Failure.UnknownPartition.class),
+            Map.entry("unknown-broker", Failure.UnknownBroker.class),
+            Map.entry("leader-not-transferred", Failure.LeaderNotTransferred.class),
+            Map.entry("offset-out-of-range", Failure.OffsetOutOfRange.class),
+            Map.entry("message-too-large", Failure.MessageTooLarge.class),
+            Map.entry("empty-batch", Failure.EmptyBatch.class),
+            Map.entry("corrupt-batch", Failure.CorruptBatch.class),
+            Map.entry("compression-not-allowed", Failure.CompressionNotAllowed.class),
+            Map.entry("invalid-request", Failure.InvalidRequest.class),
+            Map.entry("invalid-record", Failure.InvalidRecord.class),
+            Map.entry("messages-rejected", Failure.MessagesRejected.class),
+            Map.entry("invalid-topic-name", Failure.InvalidTopicName.class),
+            Map.entry("invalid-partitions", Failure.InvalidPartitions.class),
+            Map.entry("invalid-replication-factor", Failure.InvalidReplicationFactor.class),
+            Map.entry("too-few-brokers", Failure.TooFewBrokers.class),
+            Map.entry("topic-already-exists", Failure.TopicAlreadyExists.class),
+            Map.entry("reassignment-rejected", Failure.ReassignmentRefused.class),
+            Map.entry("voter-change-rejected", Failure.VoterChangeRefused.class),
+            Map.entry("inconsistent-cluster-id", Failure.InconsistentClusterId.class),
+            Map.entry("unknown-producer", Failure.UnknownProducer.class),
+            Map.entry("producer-fenced", Failure.ProducerFenced.class),
+            Map.entry("out-of-order-sequence", Failure.OutOfOrderSequence.class),
+            Map.entry("duplicate-too-old", Failure.DuplicateTooOld.class),
+            Map.entry("no-leader", Failure.NoLeader.class),
+            Map.entry("outcome-unknown", Failure.OutcomeUnknown.class),
+            Map.entry("overloaded", Failure.Overloaded.class),
+            Map.entry("controller-unavailable", Failure.ControllerUnavailable.class),
+            Map.entry("broker-not-ready", Failure.BrokerNotReady.class),
+            Map.entry("disk-full", Failure.DiskFull.class),
+            Map.entry("not-enough-replicas", Failure.NotEnoughReplicas.class),
+            Map.entry("replica-failed", Failure.ReplicaFailed.class),
+            Map.entry("request-timed-out", Failure.DeadlinePassed.class),
+            Map.entry("unknown-group", Failure.UnknownGroup.class),
+            Map.entry("unknown-member", Failure.UnknownMember.class),
+            Map.entry("fenced-member-epoch", Failure.FencedMemberEpoch.class),
+            Map.entry("instance-id-in-use", Failure.InstanceIdInUse.class),
+            Map.entry("group-not-empty", Failure.GroupNotEmpty.class),
+            Map.entry("partition-not-owned", Failure.PartitionNotOwned.class),
+            Map.entry("offset-beyond-log-end", Failure.OffsetBeyondLogEnd.class),
+            Map.entry("coordinator-unavailable", Failure.CoordinatorUnavailable.class),
+            Map.entry("group-full", Failure.GroupFull.class),
+            Map.entry("too-many-groups", Failure.TooManyGroups.class),
+            Map.entry("internal-error", Failure.InternalFault.class));
+
     @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "type")
     private interface Typed {}
 
@@ -49,15 +116,23 @@ final class GroupJson {
                         DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES,
                         DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES,
                         DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES);
-        FACTS.forEach((name, type) -> builder.registerSubtypes(new NamedType(type, name)));
-        builder.addMixIn(Fact.class, Typed.class);
-        for (Class<?> family : new Class<?>[] {GroupCommand.class, GroupReply.class, Failure.class}) {
-            builder.addMixIn(family, Typed.class);
-            for (Class<?> type : family.getPermittedSubclasses()) {
-                builder.registerSubtypes(new NamedType(type, type.getSimpleName()));
+        registerTypes(builder, Fact.class, FACTS);
+        registerTypes(builder, GroupCommand.class, COMMAND_TYPES);
+        registerTypes(builder, GroupReply.class, REPLY_TYPES);
+        registerTypes(builder, Failure.class, ERROR_TYPES);
+        return builder.build();
+    }
+
+    /** Requires an id for every subtype, because Jackson would silently fall back to the class name. */
+    private static <T> void registerTypes(
+            JsonMapper.Builder builder, Class<T> base, Map<String, Class<? extends T>> typesById) {
+        for (Class<?> subtype : base.getPermittedSubclasses()) {
+            if (!typesById.containsValue(subtype)) {
+                throw new IllegalStateException(subtype.getName() + " has no JSON type id");
             }
         }
-        return builder.build();
+        builder.addMixIn(base, Typed.class);
+        typesById.forEach((id, subtype) -> builder.registerSubtypes(new NamedType(subtype, id)));
     }
 
     static Bytes encode(Fact fact) {

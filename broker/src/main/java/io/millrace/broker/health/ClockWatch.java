@@ -1,5 +1,6 @@
 package io.millrace.broker.health;
 
+import io.millrace.partition.serialization.SerialName;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -24,9 +25,11 @@ public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
     public sealed interface Command {}
 
     /** @param askedNanos given back with the answer: the asker's own clock that does not go back */
+    @SerialName("clock.request")
     record WhatTime(long askedNanos, ActorRef<Command> replyTo) implements Command, ControlMessage {}
 
     /** @param millis since 1970 */
+    @SerialName("clock.response")
     record Time(int brokerId, long millis, long askedNanos) implements Command, ControlMessage {}
 
     private enum Tick implements Command {

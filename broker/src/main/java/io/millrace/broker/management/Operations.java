@@ -43,7 +43,7 @@ final class Operations {
     }
 
     private static String openApi() {
-        try (InputStream in = Objects.requireNonNull(Operations.class.getResourceAsStream("openapi.yaml"))) {
+        try (InputStream in = Objects.requireNonNull(Operations.class.getResourceAsStream("/io/millrace/broker/listener/http/openapi.yaml"))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {
             throw new UncheckedIOException(e);

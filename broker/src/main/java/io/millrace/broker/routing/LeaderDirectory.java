@@ -1,5 +1,6 @@
 package io.millrace.broker.routing;
 
+import io.millrace.partition.serialization.SerialName;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -60,6 +61,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     public record Gone(int brokerId) implements Command {}
 
     /** From the directory of another broker, which is to hear that it has arrived. */
+    @SerialName("leader-directory.update")
     record Claims(String clusterId, long number, List<Claim> claims, ActorRef<Command> from)
             implements Command, ControlMessage {
         Claims {
@@ -75,6 +77,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     }
 
     /** Claims have arrived. */
+    @SerialName("leader-directory.ack")
     record Heard(long number, ActorRef<Command> by) implements Command, ControlMessage {}
 
     private enum TellAgain implements Command {

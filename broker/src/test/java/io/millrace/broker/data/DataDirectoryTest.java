@@ -159,10 +159,10 @@ class DataDirectoryTest {
                 .hasMessageContaining("damaged");
         assertThat(Files.readString(stamp)).hasSize(good.length() / 2);
 
-        Files.writeString(stamp, good.replace("\"formatVersion\" : 2", "\"formatVersion\" : 1"));
+        Files.writeString(stamp, good.replace("\"formatVersion\" : 3", "\"formatVersion\" : 2"));
         assertThatThrownBy(() -> open(root, 1, "c"))
                 .isInstanceOf(RefusedException.class)
-                .hasMessageContaining("format version 1");
+                .hasMessageContaining("format version 2");
     }
 
     @Test

@@ -51,7 +51,7 @@ class PagesTest {
     }
 
     private static String description() throws Exception {
-        try (InputStream in = Objects.requireNonNull(Pages.class.getResourceAsStream("openapi.yaml"))) {
+        try (InputStream in = Objects.requireNonNull(Pages.class.getResourceAsStream("/io/millrace/broker/listener/http/openapi.yaml"))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
     }

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RollingRestartTest {
     private static final int PARTITIONS = 12;
     private static final int RECORDS_A_SECOND = 600;
-    private static final Pattern HANDED_OVER = Pattern.compile("Handed (\\d+) of the (\\d+) groups led here over");
+    private static final Pattern HANDED_OVER = Pattern.compile("Transferred leadership of (\\d+) of (\\d+) Raft groups");
 
     @Test
     void losesNothingDoublesNothingAndNoSendFails(@TempDir Path directory) throws IOException, InterruptedException {

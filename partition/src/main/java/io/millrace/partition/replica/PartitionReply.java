@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.serialization.SerialName;
 import io.millrace.partition.raft.Payload;
 import io.millrace.partition.state.DuplicateRecord;
 import io.millrace.partition.state.ProducerBatch;
@@ -64,6 +65,7 @@ public sealed interface PartitionReply {
     /** It leads on. */
     record NotHandedOver(long requestId, TransferFailure why) implements PartitionReply {}
 
+    @SerialName("partition.status")
     record Status(long requestId, PartitionStatus status) implements PartitionReply, ControlMessage {}
 
     /** Surely not done: ask that broker, or wait until one is elected. */

@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.serialization.SerialName;
 import io.millrace.partition.raft.Configuration;
 import io.millrace.partition.raft.HardState;
 import io.millrace.partition.raft.LogPosition;
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param incarnation 0 in journals that were written before there was any
  * @param configurations null in such journals
  */
+@SerialName("raft.hard-state")
 record TermAndVote(
         long term, @Nullable Integer vote, long incarnation, boolean recovering, @Nullable List<Noted> configurations)
         implements ControlMessage {

@@ -1,0 +1,23 @@
+package io.millrace.broker;
+
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.data.DataDirectory;
+import io.millrace.broker.management.ManagementBackend;
+import io.millrace.broker.membership.BootstrapService;
+import io.millrace.broker.metrics.BrokerMetrics;
+
+/** The objects that {@link Broker} creates before the actor system starts. It also closes those that need closing. */
+record BrokerResources(
+        BrokerSettings settings,
+        DataDirectory dataDirectory,
+        BrokerLinks connections,
+        BootstrapService bootstrap,
+        Readiness readiness,
+        ManagementBackend management,
+        BrokerMetrics metrics) {
+
+    /** Returns the cluster id. It is empty only before the broker has joined, when it exchanges nothing with peers. */
+    String clusterId() {
+        return dataDirectory.clusterId().orElse("");
+    }
+}

@@ -1,0 +1,223 @@
+package io.millrace.broker;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.cluster.Member;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.disk.DiskWatch;
+import io.millrace.broker.group.GroupCoordinatorSettings;
+import io.millrace.broker.group.GroupCoordinators;
+import io.millrace.broker.group.assign.Assignors;
+import io.millrace.broker.group.state.GroupMachine;
+import io.millrace.broker.load.LoadReporter;
+import io.millrace.broker.membership.CrashDetector;
+import io.millrace.broker.membership.JoinWatch;
+import io.millrace.broker.membership.ReplicationLinks;
+import io.millrace.broker.membership.SingletonWatch;
+import io.millrace.broker.membership.SplitWatch;
+import io.millrace.broker.routing.BrokerReachability;
+import io.millrace.broker.routing.LeaderDirectory;
+import io.millrace.controller.Controller;
+import io.millrace.controller.ControllerCommand;
+import io.millrace.controller.ControllerSingleton;
+import io.millrace.controller.MetadataReplica;
+import io.millrace.partition.replica.BrokerWatch;
+import io.millrace.partition.replica.Campaigns;
+import io.millrace.partition.replica.Disk;
+import io.millrace.partition.replica.DiskSpace;
+import io.millrace.partition.replica.LeaderObserved;
+import io.millrace.partition.replica.LedPartitions;
+import io.millrace.partition.replica.MoveThrottle;
+import io.millrace.partition.replica.ReplicaContext;
+import io.millrace.partition.replica.ReplicaSharding;
+import io.millrace.partition.replica.Scrubber;
+import java.nio.file.Files;
+import java.time.Clock;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * The wiring of the services that make a broker a member of its cluster: membership monitors, the leader directory,
+ * group coordinators, disk monitors, replicas and the controller singleton. The constructor starts them, in that order.
+ *
+ * <p>Confined to the {@link BrokerGuardian} actor, whose context spawns the actors.
+ */
+final class CoreServices {
+    private static final int GROUPS_MAX = 10_000;
+    private static final int GROUP_MEMBERS_MAX = 1_000;
+    private static final String REPLICA_MANAGER = "replica-manager";
+
+    private final ActorContext<?> context;
+    private final BrokerResources resources;
+    private final BrokerSettings settings;
+    private final SharedState shared;
+    private final BrokerWatch brokerWatch = new BrokerWatch();
+    private final LedPartitions ledPartitions = new LedPartitions();
+
+    private final ActorRef<LeaderDirectory.Command> leaderDirectory;
+    private final GroupMachine.Limits groupLimits;
+    private final Replicas replicas;
+    private final ActorRef<ControllerCommand> controller;
+
+    /** @param onMemberUp called from another actor for each cluster member that is up */
+    CoreServices(ActorContext<?> context, BrokerResources resources, SharedState shared, Consumer<Member> onMemberUp) {
+        this.context = context;
+        this.resources = resources;
+        this.settings = resources.settings();
+        this.shared = shared;
+
+        startMembershipMonitors();
+        this.leaderDirectory = context.spawn(
+                LeaderDirectory.create(settings.brokerId(), resources::clusterId, shared.leaders()),
+                "leader-directory");
+        context.spawn(BrokerReachability.create(leaderDirectory, brokerWatch, onMemberUp), "broker-reachability");
+        this.groupLimits = new GroupMachine.Limits(
+                GROUPS_MAX,
+                GROUP_MEMBERS_MAX,
+                settings.groupOffsetsRetention().toMillis(),
+                settings.raft().deposedMillisMax());
+        ActorRef<LeaderObserved> leaderObserver = startGroupCoordinators();
+        startDiskMonitors();
+        this.replicas = new Replicas(
+                shared.liveSettings(), resources.dataDirectory(), shared.metadata(), shared.liveness(), leaderObserver);
+        replicas.start(context.getSystem(), replicaContext());
+        this.controller = ControllerSingleton.start(context.getSystem(), controllerBehavior());
+        startLoadReporter();
+    }
+
+    ActorRef<LeaderDirectory.Command> leaderDirectory() {
+        return leaderDirectory;
+    }
+
+    GroupMachine.Limits groupLimits() {
+        return groupLimits;
+    }
+
+    Replicas replicas() {
+        return replicas;
+    }
+
+    ActorRef<ControllerCommand> controller() {
+        return controller;
+    }
+
+    /**
+     * Starts the replica manager unless it is running. The data directory must be registered: until then it is unknown
+     * whether the directory lacks replicas that the cluster has assigned to this broker.
+     */
+    void startReplicaManager() {
+        if (context.getChild(REPLICA_MANAGER).isPresent()) {
+            return;
+        }
+        context.spawn(
+                ReplicaManager.create(
+                        settings.brokerId(),
+                        shared.metadata(),
+                        () -> shared.liveSettings().get().retention(),
+                        replicas,
+                        leaderDirectory,
+                        controller,
+                        resources.dataDirectory().replicas(),
+                        context.getSystem().dispatchers().lookup(logDispatcher())),
+                REPLICA_MANAGER);
+    }
+
+    private void startMembershipMonitors() {
+        ActorSystem<Void> system = context.getSystem();
+        var peers = resources.connections().peers();
+        context.spawn(ReplicationLinks.keeper(peers), "replication-links");
+        context.spawn(JoinWatch.of(system), "join-watch");
+        context.spawn(SplitWatch.of(system, resources.bootstrap(), peers), "split-watch");
+        context.spawn(CrashDetector.create(), "crash-detector");
+        context.spawn(
+                SingletonWatch.of(system, List.of(ReplicaSharding.COORDINATOR_PATH, ControllerSingleton.PATH)),
+                "singleton-watch");
+        context.spawn(shared.liveness().tracker(), "broker-liveness");
+    }
+
+    /** Returns the actor to which the local replicas report leader changes. */
+    private ActorRef<LeaderObserved> startGroupCoordinators() {
+        GroupCoordinatorSettings coordinatorSettings = new GroupCoordinatorSettings(
+                groupLimits,
+                Assignors.found(),
+                shared.metadata(),
+                SharedState::monotonicMillis,
+                System::currentTimeMillis,
+                Replicas.GROUPS_SEGMENT_BYTES);
+        ActorRef<GroupCoordinators.Command> coordinators =
+                context.spawn(GroupCoordinators.create(leaderDirectory, coordinatorSettings), "group-coordinators");
+        Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
+            coordinators.tell(new GroupCoordinators.Observed(observed));
+            return Behaviors.same();
+        });
+        return context.spawn(forwarder, "leader-observer");
+    }
+
+    private void startDiskMonitors() {
+        context.spawn(
+                DiskWatch.create(
+                        settings.diskReserve(),
+                        () -> Files.getFileStore(resources.dataDirectory().path())
+                                .getUsableSpace(),
+                        shared.diskReport()),
+                "disk-watch",
+                logDispatcher());
+        if (settings.scrubBytesPerSecond() > 0) {
+            context.spawn(
+                    Scrubber.create(shared.openLogs(), settings.scrubBytesPerSecond(), settings.scrubRest()),
+                    "scrubber",
+                    logDispatcher());
+        }
+    }
+
+    private ReplicaContext replicaContext() {
+        return new ReplicaContext(
+                Disk.in(resources.dataDirectory().replicas(), shared.diskReport()::space),
+                shared.openLogs(),
+                ledPartitions,
+                settings.raft(),
+                settings.log(),
+                shared.caches(),
+                replicas,
+                resources.connections().peers(),
+                brokerWatch,
+                new Campaigns(),
+                new MoveThrottle(() -> shared.liveSettings().get().moveBytesPerSecond()),
+                resources.metrics().replicas(),
+                resources::clusterId,
+                SharedState::monotonicMillis,
+                shared.clocks()::agreedMillis);
+    }
+
+    private Behavior<ControllerCommand> controllerBehavior() {
+        return Controller.create(
+                settings.brokerId(),
+                MetadataReplica.on(settings.brokerId(), replicas),
+                replicas,
+                shared.metadata(),
+                shared.liveness(),
+                shared.liveSettings(),
+                resources::clusterId,
+                Clock.systemUTC());
+    }
+
+    private void startLoadReporter() {
+        context.spawn(
+                LoadReporter.create(
+                        settings.brokerId(),
+                        ledPartitions,
+                        () -> shared.diskReport().space() != DiskSpace.AMPLE,
+                        controller,
+                        settings.leaders().reportInterval(),
+                        System::nanoTime),
+                "load-reporter");
+    }
+
+    private static DispatcherSelector logDispatcher() {
+        return DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER);
+    }
+}

@@ -1,0 +1,191 @@
+package io.millrace.broker;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.Props;
+import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.group.GroupLags;
+import io.millrace.broker.group.Groups;
+import io.millrace.broker.grpc.AnswerMemory;
+import io.millrace.broker.grpc.GrpcServer;
+import io.millrace.broker.grpc.JsonActions;
+import io.millrace.broker.grpc.TopicLookup;
+import io.millrace.broker.health.ClockWatch;
+import io.millrace.broker.health.FileDescriptors;
+import io.millrace.broker.health.Health;
+import io.millrace.broker.health.HealthWatch;
+import io.millrace.broker.management.ManagementBackend;
+import io.millrace.broker.metrics.BrokerGauges;
+import io.millrace.broker.routing.Inspection;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.routing.ReplicaInspector;
+import io.millrace.broker.routing.RequestRouter;
+import io.millrace.protocol.Version;
+import java.time.Clock;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.UUID;
+
+/**
+ * The wiring of the services that handle requests from clients and operators, on top of the {@link CoreServices}:
+ * request routers, health checks, gauges, and the backends of the gRPC and HTTP listeners. It binds no port.
+ *
+ * <p>Confined to the {@link BrokerGuardian} actor, whose context spawns the actors.
+ */
+final class RequestServices {
+    private final ActorContext<?> context;
+    private final BrokerResources resources;
+    private final BrokerSettings settings;
+    private final SharedState shared;
+    private final CoreServices core;
+
+    private RequestServices(ActorContext<?> context, BrokerResources resources, SharedState shared, CoreServices core) {
+        this.context = context;
+        this.resources = resources;
+        this.settings = resources.settings();
+        this.shared = shared;
+        this.core = core;
+    }
+
+    /** Starts the services, completes the HTTP listener's backend, and returns the backend for the gRPC listener. */
+    static GrpcServer.Backend start(
+            ActorContext<?> context, BrokerResources resources, SharedState shared, CoreServices core) {
+        return new RequestServices(context, resources, shared, core).startAll();
+    }
+
+    private GrpcServer.Backend startAll() {
+        ActorSystem<Void> system = context.getSystem();
+        LiveSettings liveSettings = shared.liveSettings();
+        PartitionGateway gateway = startGateway();
+        Inspection inspection = startInspection();
+        Health health = startHealthChecks(inspection);
+        TopicChanges topicChanges = new TopicChanges(
+                system, core.controller(), () -> shared.metadata().current().appliedIndex());
+        TopicLookup topics = new TopicLookup(shared.metadata()::current, resources.readiness());
+        Groups groups = new Groups(topics::metadata, gateway, topicChanges, core.groupLimits());
+        AnswerMemory responseMemory =
+                new AnswerMemory(() -> liveSettings.get().frontDoor().answerBytesMax());
+        registerGauges(gateway, responseMemory, health, groups);
+
+        GrpcServer.Backend grpcBackend = new GrpcServer.Backend(
+                resources.dataDirectory()::clusterId,
+                topics,
+                gateway,
+                shared.leaders(),
+                topicChanges,
+                new LeaderChanges(system, core.controller()),
+                new ProducerIds(system, core.controller(), settings.brokerId()),
+                groups,
+                inspection,
+                shared.liveness()::isAlive,
+                health,
+                shared.diskReport(),
+                responseMemory,
+                shared.clocks()::latestMillis,
+                resources.metrics().requests()::failed);
+        ManagementBackend.Parts httpBackend = new ManagementBackend.Parts(
+                settings.brokerId(),
+                resources.readiness(),
+                shared.metadata(),
+                shared.leaders(),
+                inspection,
+                topicChanges,
+                groups,
+                shared.liveness()::isAlive,
+                settings.diskReserve(),
+                shared.diskReport(),
+                resources.metrics(),
+                health,
+                JsonActions.over(liveSettings, grpcBackend),
+                liveSettings);
+        resources.management().complete(httpBackend);
+        return grpcBackend;
+    }
+
+    private PartitionGateway startGateway() {
+        List<ActorRef<RequestRouter.Command>> routers = new ArrayList<>();
+        for (int i = 0; i < settings.frontDoor().routers(); i++) {
+            routers.add(context.spawn(
+                    RequestRouter.create(
+                            shared.leaders(),
+                            core.leaderDirectory(),
+                            core.replicas(),
+                            this::clientAddressOf,
+                            SharedState::monotonicMillis),
+                    "request-router-" + i));
+        }
+        LiveSettings liveSettings = shared.liveSettings();
+        return new PartitionGateway(
+                routers,
+                SharedState::monotonicMillis,
+                () -> liveSettings.get().frontDoor().pendingBytesMax(),
+                () -> liveSettings.get().frontDoor().pendingRequestsMax(),
+                resources.metrics().requests());
+    }
+
+    private Inspection startInspection() {
+        ActorSystem<Void> system = context.getSystem();
+        return new Inspection(
+                shared.leaders(),
+                core.leaderDirectory(),
+                context.spawn(ReplicaInspector.create(core.replicas()), "replica-inspector"),
+                behavior -> system.systemActorOf(behavior, "leaders-awaited-" + UUID.randomUUID(), Props.empty()));
+    }
+
+    private Health startHealthChecks(Inspection inspection) {
+        context.spawn(ClockWatch.create(settings.brokerId(), shared.clocks()), "clock-watch");
+        HealthWatch.Sources sources = new HealthWatch.Sources(
+                settings.brokerId(),
+                resources.readiness(),
+                shared.metadata(),
+                shared.liveness()::isAlive,
+                shared.leaders(),
+                inspection,
+                resources.metrics().replicas()::isAsleep,
+                settings.diskReserve(),
+                shared.diskReport(),
+                FileDescriptors::ofProcess,
+                resources.connections().limits()::reached,
+                shared.clocks());
+        return new Health(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
+    }
+
+    private void registerGauges(PartitionGateway gateway, AnswerMemory responseMemory, Health health, Groups groups) {
+        BrokerGauges.Sources sources = new BrokerGauges.Sources(
+                settings.brokerId(),
+                Version.TEXT,
+                resources.readiness(),
+                shared.metadata(),
+                shared.leaders(),
+                shared.liveness()::isAlive,
+                gateway,
+                responseMemory::bytes,
+                shared.caches()::sizeBytes,
+                shared.openLogs(),
+                settings.diskReserve(),
+                shared.diskReport(),
+                resources.connections().peers(),
+                resources.connections().clients()::count,
+                health,
+                GroupLags.of(groups, this::isLedLocally, SharedState::monotonicMillis));
+        resources.metrics().show(sources);
+    }
+
+    /** Called from any thread. */
+    private Optional<String> clientAddressOf(int brokerId) {
+        return shared.metadata().current().broker(brokerId).map(broker -> broker.client().toString());
+    }
+
+    /** Called from any thread. */
+    private boolean isLedLocally(PartitionKey partition) {
+        return shared.leaders()
+                .leaderOf(partition)
+                .filter(leader -> leader.broker().equals(OptionalInt.of(settings.brokerId())))
+                .isPresent();
+    }
+}

@@ -1,0 +1,94 @@
+package io.millrace.broker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.typed.javadsl.Adapter;
+import akka.serialization.Serialization;
+import akka.serialization.SerializationExtension;
+import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.importer.ClassFileImporter;
+import com.tngtech.archunit.core.importer.ImportOption;
+import com.typesafe.config.ConfigFactory;
+import io.millrace.controller.ControllerCommand;
+import io.millrace.partition.replica.ControlMessage;
+import io.millrace.partition.serialization.NamedCborSerializer;
+import java.io.NotSerializableException;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+
+/** Pins the manifests of all modules. They are stored and sent, so they may be added, but never changed. */
+class SerialNamesTest {
+    private static final String MANIFESTS = """
+            clock.request clock.response controller-reply.broker-id-taken controller-reply.broker-registered
+            controller-reply.changed controller-reply.description controller-reply.invalid-assignment
+            controller-reply.invalid-broker-settings controller-reply.invalid-partitions
+            controller-reply.invalid-replication-factor controller-reply.invalid-request
+            controller-reply.invalid-topic-name controller-reply.invalid-topic-settings
+            controller-reply.leader-not-transferred controller-reply.leader-transferred
+            controller-reply.leaders-planned controller-reply.no-such-request controller-reply.outcome-unknown
+            controller-reply.producer-ids-allocated controller-reply.reassignment-plan controller-reply.rejected
+            controller-reply.replicas-planned controller-reply.topic-altered controller-reply.topic-created
+            controller-reply.topic-deleted controller-reply.topic-exists controller-reply.unavailable
+            controller-reply.unknown-broker controller-reply.unknown-partition controller-reply.unknown-topic
+            controller-reply.voter-change-rejected controller-reply.wrong-cluster controller.allocate-producer-ids
+            controller.alter-broker-settings controller.alter-topic controller.complete-reassignments
+            controller.create-topic controller.delete-topic controller.describe-controller controller.find-request
+            controller.reassign-partitions controller.rebalance-leaders controller.rebalance-replicas
+            controller.register-broker controller.report-load controller.set-broker-state
+            controller.set-replication-factor controller.set-voter controller.stop controller.transfer-leader
+            controller.unregister-broker leader-directory.ack leader-directory.update metadata-outcome.applied
+            metadata-outcome.no-leader metadata-outcome.outcome-unknown metadata-outcome.overloaded
+            metadata-outcome.replica-failed metadata.forwarded-proposal partition.status raft.hard-state
+            """;
+
+    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
+    private static final Serialization SERIALIZATION = SerializationExtension.get(Adapter.toClassic(KIT.system()));
+
+    private record Unnamed() implements ControlMessage {}
+
+    @AfterAll
+    static void shutDown() {
+        KIT.shutdownTestKit();
+    }
+
+    @Test
+    void everySerializableTypeHasAPinnedManifest() throws NotSerializableException {
+        List<String> manifests = new ArrayList<>();
+        for (JavaClass type : new ClassFileImporter()
+                .withImportOption(new ImportOption.DoNotIncludeTests())
+                .importPackages("io.millrace.partition", "io.millrace.controller", "io.millrace.broker")) {
+            // The controller's internal messages never leave their broker.
+            if (type.isAssignableTo(ControlMessage.class)
+                    && !type.isInterface()
+                    && !type.isEquivalentTo(Unnamed.class)
+                    && !type.isAssignableTo(ControllerCommand.Internal.class)) {
+                manifests.add(serializerFor(type.reflect()).manifestOf(type.reflect()));
+            }
+        }
+
+        assertThat(manifests).containsExactlyInAnyOrder(MANIFESTS.strip().split("\\s+", -1));
+    }
+
+    @Test
+    void typeWithoutANameIsRejected() throws NotSerializableException {
+        NamedCborSerializer serializer = serializerFor(Unnamed.class);
+
+        assertThatThrownBy(() -> serializer.manifest(new Unnamed())).hasMessageContaining("@SerialName");
+    }
+
+    @Test
+    void classNameIsNotAcceptedAsAManifest() throws NotSerializableException {
+        NamedCborSerializer serializer = serializerFor(Unnamed.class);
+
+        assertThatThrownBy(() -> serializer.fromBinary(new byte[0], Unnamed.class.getName()))
+                .isInstanceOf(NotSerializableException.class);
+    }
+
+    private static NamedCborSerializer serializerFor(Class<?> type) throws NotSerializableException {
+        return (NamedCborSerializer) SERIALIZATION.serializerFor(type);
+    }
+}

@@ -1,0 +1,160 @@
+package io.millrace.controller;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.TimerScheduler;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The bounded queue of requests that the controller has not responded to yet, with a timeout for each. At most one
+ * request is in flight, which means that its command was proposed and the outcome is pending.
+ *
+ * <p>Confined to the {@link Controller} actor.
+ */
+final class RequestQueue {
+
+    /** A request and its id, which is also the id of its proposal. */
+    record Entry(long id, ControllerCommand.Request request) {}
+
+    /**
+     * The request in flight.
+     *
+     * @param plan the response to send if the command is applied, where the command's result is not enough
+     */
+    record InFlight(Entry entry, Optional<ControllerReply.Plan> plan) {}
+
+    /** The timeout of a request, and the key of its timer. */
+    record Expired(long id) implements ControllerCommand.Internal {}
+
+    /** The end of the backoff that {@link #retryAfter} started, and the key of its timer. */
+    enum BackoffElapsed implements ControllerCommand.Internal {
+        INSTANCE
+    }
+
+    private final TimerScheduler<ControllerCommand> timers;
+    private final ControllerSettings settings;
+    private final LongSupplier ids;
+    private final BiConsumer<ControllerCommand.Request, ControllerReply> beforeResponse;
+
+    private final Deque<Entry> waiting = new ArrayDeque<>();
+    private @Nullable InFlight inFlight;
+    private boolean backingOff;
+
+    /** @param beforeResponse called with every response before it is sent */
+    RequestQueue(
+            TimerScheduler<ControllerCommand> timers,
+            ControllerSettings settings,
+            LongSupplier ids,
+            BiConsumer<ControllerCommand.Request, ControllerReply> beforeResponse) {
+        this.timers = timers;
+        this.settings = settings;
+        this.ids = ids;
+        this.beforeResponse = beforeResponse;
+    }
+
+    /** Enqueues the request and starts its timeout. If the queue is full, rejects the request and returns false. */
+    boolean offer(ControllerCommand.Request request) {
+        if (waiting.size() >= settings.requestsWaitingMax()) {
+            reject(request, "the controller's queue is full: " + waiting.size() + " requests are waiting");
+            return false;
+        }
+        Entry entry = new Entry(ids.getAsLong(), request);
+        waiting.add(entry);
+        long timeoutMillis = Math.min(
+                request.timeoutMillis(), settings.requestTimeoutMax().toMillis());
+        timers.startSingleTimer(new Expired(entry.id()), Duration.ofMillis(Math.max(1, timeoutMillis)));
+        return true;
+    }
+
+    /** Responds with {@code Unavailable} to a request that was never enqueued. */
+    void reject(ControllerCommand.Request request, String reason) {
+        respond(request, new ControllerReply.Unavailable(reason));
+    }
+
+    /** Removes the oldest waiting request. The caller must complete it or mark it as in flight. */
+    @Nullable Entry poll() {
+        return waiting.poll();
+    }
+
+    void markInFlight(Entry entry, Optional<ControllerReply.Plan> plan) {
+        inFlight = new InFlight(entry, plan);
+    }
+
+    /** Removes the request in flight if it has this id. The caller must complete it or retry it. */
+    Optional<InFlight> removeInFlight(long id) {
+        InFlight current = inFlight;
+        if (current == null || current.entry().id() != id) {
+            return Optional.empty();
+        }
+        inFlight = null;
+        return Optional.of(current);
+    }
+
+    /** Returns a request to the head of the queue and blocks the queue for the delay. Its timeout keeps running. */
+    void retryAfter(Entry entry, Duration delay) {
+        waiting.addFirst(entry);
+        backingOff = true;
+        timers.startSingleTimer(BackoffElapsed.INSTANCE, delay);
+    }
+
+    void onBackoffElapsed() {
+        backingOff = false;
+    }
+
+    void complete(Entry entry, ControllerReply reply) {
+        timers.cancel(new Expired(entry.id()));
+        respond(entry.request(), reply);
+    }
+
+    /** Responds with {@code Unavailable} to the request with this id, if it is still waiting. */
+    void failWaiting(long id, String reason) {
+        waiting.stream().filter(entry -> entry.id() == id).findFirst().ifPresent(entry -> {
+            waiting.remove(entry);
+            complete(entry, new ControllerReply.Unavailable(reason));
+        });
+    }
+
+    /** Responds with {@code OutcomeUnknown} to the request in flight, and with {@code Unavailable} to all others. */
+    void failAll(String reason) {
+        if (inFlight != null) {
+            complete(inFlight.entry(), new ControllerReply.OutcomeUnknown());
+            inFlight = null;
+        }
+        for (Entry entry = waiting.poll(); entry != null; entry = waiting.poll()) {
+            complete(entry, new ControllerReply.Unavailable(reason));
+        }
+        timers.cancel(BackoffElapsed.INSTANCE);
+        backingOff = false;
+    }
+
+    /** Returns whether a request is in flight or backing off, so that nothing else may be decided. */
+    boolean isBlocked() {
+        return inFlight != null || backingOff;
+    }
+
+    boolean isBackingOff() {
+        return backingOff;
+    }
+
+    int waitingCount() {
+        return waiting.size();
+    }
+
+    /** Returns whether a request with this reply address is waiting or in flight. */
+    boolean contains(ActorRef<ControllerReply> replyTo) {
+        if (inFlight != null && inFlight.entry().request().replyTo().equals(replyTo)) {
+            return true;
+        }
+        return waiting.stream().anyMatch(entry -> entry.request().replyTo().equals(replyTo));
+    }
+
+    private void respond(ControllerCommand.Request request, ControllerReply reply) {
+        beforeResponse.accept(request, reply);
+        request.replyTo().tell(reply);
+    }
+}
