@@ -8,7 +8,6 @@ import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.common.HostPort;
-import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.protocol.link.ChannelLoop;
 import io.millrace.protocol.v1.GetLinkRequest;
 import io.millrace.protocol.v1.GetLinkResponse;
@@ -42,20 +41,6 @@ public final class Wires implements AutoCloseable {
 
     /** The size limit of one response from a broker. */
     public static final int RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
-
-    /** The I/O thread does nothing but read and write. Application callbacks run on the executor. */
-    private static final ChannelLoop.Pastime NO_IDLE_WORK = new ChannelLoop.Pastime() {
-        @Override
-        public boolean hasTask() {
-            return false;
-        }
-
-        @Override
-        public void goOn(boolean hasTime) {}
-
-        @Override
-        public void giveAway() {}
-    };
 
     private final Executor executor;
 
@@ -171,14 +156,14 @@ public final class Wires implements AutoCloseable {
         }
         if (known == null) {
             try {
-                known = new ChannelLoop(NO_IDLE_WORK, ChannelLoop.Tick.NONE, trouble -> LOG.atLevel(
+                known = new ChannelLoop(ChannelLoop.Tick.NONE, trouble -> LOG.atLevel(
                                 trouble instanceof Error ? Level.ERROR : Level.DEBUG)
                         .setCause(trouble)
                         .log("A connection ends"));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-            known.start(ClientThreads.named("millrace-client-links"));
+            known.start("millrace-client-links");
             loop = known;
         }
         return known;
