@@ -204,7 +204,7 @@ class ProducerApiTest {
 
         assertThatIllegalStateException()
                 .isThrownBy(() -> producer.send(value("1")))
-                .withMessageContaining("-1 of 3");
+                .withMessageContaining("partition -1, but the topic has 3");
     }
 
     @Test

@@ -62,7 +62,7 @@ public final class DefaultProducer implements Producer {
     /**
      * Creates a producer.
      *
-     * @param whenClosed called when the producer is closed and has no pending records
+     * @param onClose called when the producer is closed and has no pending records
      */
     public DefaultProducer(
             ProducerSettings settings,
