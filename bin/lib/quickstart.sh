@@ -147,8 +147,6 @@ millrace {
   }
   client { host = "127.0.0.1", port = $(client_port "$id") }
   http { host = "127.0.0.1", port = $(http_port "$id") }
-  # These brokers share a disk. Leave it out where each has its own.
-  raft.spare-followers = briefly
 }
 EOF
 }

@@ -5,7 +5,7 @@ enum PeerSystem {
     MILLRACE(
             "millrace",
             ServersKind.MILLRACE,
-            "as its quickstart sets it up (raft.spare-followers = briefly); fsync on a majority before it acknowledges"),
+            "as its quickstart sets it up; fsync on a majority before it acknowledges"),
     MILLRACE_UNFLUSHED(
             "millrace-unflushed",
             ServersKind.MILLRACE,

@@ -13,7 +13,6 @@ import io.millrace.partition.log.CacheSpace;
 import io.millrace.partition.log.LogSettings;
 import io.millrace.partition.log.Retention;
 import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.raft.Sparing;
 import io.millrace.partition.replica.PartitionSettings;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
@@ -345,7 +344,6 @@ final class SettingsReader {
                 ? new RaftSettings(heartbeat, electionMin, electionMax, notice, append, inflight, messages)
                         .withQuiesceAfterMillis(quiesce)
                         .withPatienceMillis(patience)
-                        .withSparing(sparing("raft.spare-followers"))
                 : RaftSettings.DEFAULT;
     }
 
@@ -431,19 +429,6 @@ final class SettingsReader {
         // Without brackets, the last group of an IPv6 address would be taken for the port.
         boolean valid = port >= 1 && port <= 65_535 && host.equals(HostPort.uriHost(host));
         return valid ? HostPort.parseHost(host).map(parsed -> new HostPort(parsed, port)) : Optional.empty();
-    }
-
-    private Sparing sparing(String key) {
-        String given = string(key);
-        return switch (given) {
-            case "off", "false", "no" -> Sparing.OFF;
-            case "briefly" -> Sparing.BRIEFLY;
-            case "on", "true", "yes" -> Sparing.ON;
-            default -> {
-                problem(key, "is '" + given + "', but must be off, briefly or on");
-                yield Sparing.OFF;
-            }
-        };
     }
 
     private boolean flag(String key) {

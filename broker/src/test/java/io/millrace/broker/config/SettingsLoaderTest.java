@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.typesafe.config.Config;
 import io.millrace.controller.balance.BalancerSettings;
-import io.millrace.partition.raft.Sparing;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -86,18 +85,6 @@ class SettingsLoaderTest {
                 .singleElement()
                 .asString()
                 .contains("millrace." + key, value, "connect to", "millrace." + whatToSet);
-    }
-
-    @Test
-    void followersAreSparedInOneOfThreeWays() {
-        String key = "millrace.raft.spare-followers";
-        assertThat(load(Map.of()).raft().sparing()).isEqualTo(Sparing.OFF);
-        assertThat(load(Map.of(key, "briefly")).raft().sparing()).isEqualTo(Sparing.BRIEFLY);
-        assertThat(load(Map.of(key, "on")).raft().sparing()).isEqualTo(Sparing.ON);
-        assertThat(problems(Optional.empty(), Map.of(), Map.of(key, "long")))
-                .singleElement()
-                .asString()
-                .contains(key, "off, briefly or on");
     }
 
     @Test

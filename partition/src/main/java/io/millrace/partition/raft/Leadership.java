@@ -1,6 +1,5 @@
 package io.millrace.partition.raft;
 
-import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -37,11 +36,6 @@ final class Leadership {
 
     private final ReadIndexQueue reads;
     private long quorumCheckMillis;
-    /** How often a follower has {@link #helps helped}. */
-    private long helps;
-    /** Whether what was committed last was on the own disk by then. */
-    private boolean ownDiskHelps;
-
     Leadership(
             NodeId self,
             long term,
@@ -230,65 +224,6 @@ final class Leadership {
         }
     }
 
-    /**
-     * Asks for new entries to be sent to as many voters as it takes to commit them: those who have helped with that last. The others are spared,
-     * for as long as {@link Sparing} says. So it is only while nothing else
-     * is on its way, and if there are enough who were well just now, this leader among them. ("Thrifty" in Moraru et al., "There Is More Consensus in
-     * Egalitarian Parliaments".)
-     *
-     * @param before the last entry before these
-     */
-    void replicateNew(long before, long commitIndex, long nowMillis, Output.Builder out) {
-        boolean maySpare = settings.sparing() != Sparing.OFF
-                && settings.commitNoticeMillis() > 0
-                && ownDiskHelps
-                && commitIndex >= before
-                && transfer == null;
-        int needed = membership.voters().size() / 2 + (membership.isVoter(self) ? 0 : 1);
-        List<Progress> helpers = maySpare ? helpers(needed, before, nowMillis) : List.of();
-        if (!maySpare || helpers.size() < needed) {
-            replicate(out);
-            return;
-        }
-        peers.forEach((peer, progress) -> {
-            if (helpers.contains(progress) || !membership.isVoter(peer)) {
-                replicateTo(peer, progress, out);
-            } else {
-                progress.spare(nowMillis);
-            }
-        });
-    }
-
-    /** So many at most, who have everything up to there and have spoken just now; first who helped last. */
-    private List<Progress> helpers(int atMost, long index, long nowMillis) {
-        List<Progress> well = new ArrayList<>(peers.size());
-        peers.forEach((peer, progress) -> {
-            if (counts(peer, progress)
-                    && progress.matchIndex() >= index
-                    && progress.hasSpokenSince(nowMillis - settings.heartbeatMillis())) {
-                well.add(progress);
-            }
-        });
-        well.sort((one, other) -> Long.compare(other.lastHelp(), one.lastHelp()));
-        return well.subList(0, Math.min(atMost, well.size()));
-    }
-
-    /** Some member, this leader or another, has the log on disk up to there: who was spared {@link Sparing#BRIEFLY} has waited for that. */
-    void isOnSomeDisk(long index, Output.Builder out) {
-        if (settings.sparing() == Sparing.BRIEFLY && index == log.lastIndex()) {
-            peers.forEach((peer, progress) -> {
-                if (progress.isSpared()) {
-                    replicateTo(peer, progress, out);
-                }
-            });
-        }
-    }
-
-    /** This member has something that is not committed yet. */
-    void helps(Progress progress) {
-        progress.helps(++helps);
-    }
-
     /** Asks for the entries that each member lacks and may be sent now. */
     void replicate(Output.Builder out) {
         peers.forEach((peer, progress) -> replicateTo(peer, progress, out));
@@ -331,11 +266,7 @@ final class Leadership {
     void heartbeats(long nowMillis, long commitIndex, Output.Builder out) {
         peers.forEach((peer, progress) -> {
             if (nowMillis >= progress.heartbeatDueMillis(settings)) {
-                if (progress.isSpared() && !needsSnapshot(progress) && progress.mayRead(log.lastIndex(), settings)) {
-                    replicateTo(peer, progress, out);
-                } else {
-                    heartbeat(peer, progress, nowMillis, commitIndex, out);
-                }
+                heartbeat(peer, progress, nowMillis, commitIndex, out);
             }
         });
     }
@@ -391,9 +322,7 @@ final class Leadership {
         return new LogPosition(previous, log.termAt(previous));
     }
 
-    /** @param byOwnDisk whether this leader had the entries on disk by then */
-    void commitAdvanced(long nowMillis, boolean byOwnDisk) {
-        ownDiskHelps = byOwnDisk;
+    void commitAdvanced(long nowMillis) {
         peers.values().forEach(progress -> progress.commitAdvanced(nowMillis));
     }
 

@@ -46,11 +46,6 @@ final class Progress {
     /** Since when there is something that the member was not told. */
     private long newsSinceMillis = NOT_WAITING_MILLIS;
 
-    /** It lacks new entries that were not sent to it at once. */
-    private boolean spared;
-    /** When it last helped to commit something: the latest of all members has the highest number. */
-    private long lastHelp;
-
     /** Which of the member's lives all of this is about. */
     private long incarnation;
     /** That life was heard of, and not only read of in a configuration. */
@@ -154,10 +149,6 @@ final class Progress {
         return lastHeardMillis >= millis;
     }
 
-    boolean hasSpokenSince(long millis) {
-        return lastSpokeMillis >= millis;
-    }
-
     void heard(long nowMillis) {
         lastHeardMillis = nowMillis;
         lastSpokeMillis = nowMillis;
@@ -205,24 +196,6 @@ final class Progress {
         newsSinceMillis = Math.min(newsSinceMillis, nowMillis);
     }
 
-    /** New entries are not sent to it at once, but with the next news. */
-    void spare(long nowMillis) {
-        spared = true;
-        newsSinceMillis = Math.min(newsSinceMillis, nowMillis);
-    }
-
-    boolean isSpared() {
-        return spared;
-    }
-
-    long lastHelp() {
-        return lastHelp;
-    }
-
-    void helps(long number) {
-        lastHelp = number;
-    }
-
     /** Whether entries up to {@code lastIndex} may be asked for now. */
     boolean mayRead(long lastIndex, RaftSettings settings) {
         if (reading || nextIndex > lastIndex) {
@@ -234,7 +207,6 @@ final class Progress {
     }
 
     void readStarted() {
-        spared = false;
         reading = true;
     }
 

@@ -720,7 +720,6 @@ public final class RaftCore {
         }
         settleConfigurations();
         if (leadership != null) {
-            leadership.isOnSomeDisk(log.durableIndex(), out);
             advanceCommitByMajority();
         } else if (role == Role.FOLLOWER && leader.isPresent()) {
             acceptUpToDurable(leader.get());
@@ -739,10 +738,6 @@ public final class RaftCore {
                 response.matchIndex(),
                 log.lastIndex());
         progress.accepted(response.matchIndex());
-        if (leadership != null && progress.matchIndex() > log.commitIndex()) {
-            leadership.helps(progress);
-            leadership.isOnSomeDisk(progress.matchIndex(), out);
-        }
         progress.says(response.remembers());
         progress.catchUp()
                 .matches(progress.matchIndex(), log.lastIndex(), nowMillis, settings.electionTimeoutMillisMin());
@@ -792,14 +787,13 @@ public final class RaftCore {
                 propose.term(),
                 role,
                 hardState.term());
-        long before = log.lastIndex();
         List<Entry> entries = new ArrayList<>(propose.payloads().size());
         for (Payload payload : propose.payloads()) {
             entries.add(appendOwn(propose.type(), payload));
         }
         out.append(entries);
         quiescence.use(nowMillis);
-        Objects.requireNonNull(leading).replicateNew(before, log.commitIndex(), nowMillis, out);
+        Objects.requireNonNull(leading).replicate(out);
     }
 
     private Entry appendOwn(EntryType type, Payload payload) {
@@ -829,7 +823,7 @@ public final class RaftCore {
         }
         long reached = leadership.majorityMatch(log.durableIndex());
         if (reached > log.commitIndex() && log.terms().termAt(reached) == hardState.term()) {
-            leadership.commitAdvanced(nowMillis, log.durableIndex() >= reached);
+            leadership.commitAdvanced(nowMillis);
             boolean changed =
                     configurations.latestIndex() > log.commitIndex() && configurations.latestIndex() <= reached;
             advanceCommitIndex(reached);

@@ -17,7 +17,6 @@ package io.millrace.partition.raft;
  * @param patienceMillis how much longer a follower waits for a leader that it knows, and a leader for its followers, while the shell
  *     does not say that their process has ended ({@link Input.PeerUnreachable}): where a machine is busy, silence is no proof
  * @param quiesceAfterMillis a group to which nothing happens for this long falls asleep; {@link #NEVER}: it stays awake
- * @param sparing whether a leader sends an entry that comes alone first to as many as it takes to commit it
  */
 public record RaftSettings(
         long heartbeatMillis,
@@ -29,8 +28,7 @@ public record RaftSettings(
         int inflightMessagesMax,
         long quiesceAfterMillis,
         long readLeaseMillis,
-        long patienceMillis,
-        Sparing sparing) {
+        long patienceMillis) {
     public static final long NEVER = Long.MAX_VALUE;
 
     /** Longer than a failure detector needs: a group that was in use when its leader died elects after its own timeouts. */
@@ -76,8 +74,7 @@ public record RaftSettings(
                 inflightMessagesMax,
                 QUIESCE_AFTER_MILLIS_DEFAULT,
                 0,
-                0,
-                Sparing.OFF);
+                0);
     }
 
     /** Who is silent for longer counts as lost, though nobody has seen its process end. */
@@ -91,31 +88,26 @@ public record RaftSettings(
     }
 
     public RaftSettings withQuiesceAfterMillis(long millis) {
-        return copy(commitNoticeMillis, millis, readLeaseMillis, patienceMillis, sparing);
+        return copy(commitNoticeMillis, millis, readLeaseMillis, patienceMillis);
     }
 
     public RaftSettings withReadLeaseMillis(long millis) {
-        return copy(commitNoticeMillis, quiesceAfterMillis, millis, patienceMillis, sparing);
+        return copy(commitNoticeMillis, quiesceAfterMillis, millis, patienceMillis);
     }
 
     public RaftSettings withCommitNoticeMillis(long millis) {
-        return copy(millis, quiesceAfterMillis, readLeaseMillis, patienceMillis, sparing);
+        return copy(millis, quiesceAfterMillis, readLeaseMillis, patienceMillis);
     }
 
     public RaftSettings withPatienceMillis(long millis) {
-        return copy(commitNoticeMillis, quiesceAfterMillis, readLeaseMillis, millis, sparing);
-    }
-
-    public RaftSettings withSparing(Sparing newSparing) {
-        return copy(commitNoticeMillis, quiesceAfterMillis, readLeaseMillis, patienceMillis, newSparing);
+        return copy(commitNoticeMillis, quiesceAfterMillis, readLeaseMillis, millis);
     }
 
     private RaftSettings copy(
             long newCommitNoticeMillis,
             long newQuiesceAfterMillis,
             long newReadLeaseMillis,
-            long newPatienceMillis,
-            Sparing newSparing) {
+            long newPatienceMillis) {
         return new RaftSettings(
                 heartbeatMillis,
                 electionTimeoutMillisMin,
@@ -126,7 +118,6 @@ public record RaftSettings(
                 inflightMessagesMax,
                 newQuiesceAfterMillis,
                 newReadLeaseMillis,
-                newPatienceMillis,
-                newSparing);
+                newPatienceMillis);
     }
 }

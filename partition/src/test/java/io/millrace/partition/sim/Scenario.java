@@ -2,8 +2,6 @@ package io.millrace.partition.sim;
 
 import io.millrace.partition.log.LogSettings;
 import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.raft.Sparing;
-import java.util.List;
 import java.util.SplittableRandom;
 
 /**
@@ -44,8 +42,7 @@ record Scenario(
                         commitNoticeMillis,
                         random.nextBoolean() ? roomy.appendBytesMax() : 200 + random.nextInt(800),
                         random.nextBoolean() ? roomy.inflightBytesMax() : 400 + random.nextInt(2_400),
-                        random.nextBoolean() ? roomy.inflightMessagesMax() : 2 + random.nextInt(4))
-                .withSparing(List.of(Sparing.values()).get(Math.floorMod(seed, Sparing.values().length)));
+                        random.nextBoolean() ? roomy.inflightMessagesMax() : 2 + random.nextInt(4));
         LogSettings log = new LogSettings(
                 300 + random.nextInt(3_000),
                 100 + random.nextInt(500),

@@ -36,7 +36,7 @@ class UnforcedRecordsTest {
                     1));
 
     private static SimulatedCluster cluster(long seed) {
-        Scenario scenario = Scenario.ofSeed(seed, seed % 7 < 2 ? 5 : 3); // not by threes, as sparing goes
+        Scenario scenario = Scenario.ofSeed(seed, seed % 7 < 2 ? 5 : 3);
         Conduct unforced = new Conduct() {
             @Override
             long forcedAfterMicros() {
