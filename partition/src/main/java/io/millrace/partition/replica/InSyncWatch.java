@@ -15,11 +15,11 @@ final class InSyncWatch {
 
     /** What is to be told now. Before a group falls asleep, when there is no deadline any more, it looks for the last time. */
     Optional<RaftEvent.MembersInSync> look(RaftCore core, long nowMillis) {
-        if (nowMillis < lookAgainMillis && !core.isAsleep()) {
+        if (nowMillis < lookAgainMillis && !core.isQuiesced()) {
             return Optional.empty();
         }
         var found = new RaftEvent.MembersInSync(
-                core.votersWith(committedAtLastLook), core.membersWithout(committedAtLastLook));
+                core.countInSyncVoters(committedAtLastLook), core.countLaggingMembers(committedAtLastLook));
         committedAtLastLook = core.isLeaderIn(core.term()) ? core.commitIndex() : 0;
         lookAgainMillis = nowMillis + LOOK_EVERY_MILLIS;
         if (found.equals(told)) {

@@ -188,7 +188,7 @@ final class RaftMember {
             return onMessage(message);
         } else if (command instanceof ProcessEnded ended) {
             return stepIf(core.leader()
-                    .filter(leader -> !core.isAsleep() && peers.isAt(ended.process(), leader))
+                    .filter(leader -> !core.isQuiesced() && peers.isAt(ended.process(), leader))
                     .map(Input.PeerUnreachable::new));
         } else if (command instanceof RaftCommand.Deliver deliver) {
             return onPeerMessage(deliver.message());
@@ -472,12 +472,12 @@ final class RaftMember {
         campaigns.endIfOver(core.isElecting(), nowMillis());
         schedule(campaigns.endsMillis());
         sender.letGo();
-        if (core.mustBeginAnew() && !setAside) {
+        if (core.mustDiscardLog() && !setAside) {
             setLogAside();
             return;
         }
-        watch(core.watched(), core.awaited());
-        tellWhetherAsleep(core.isAsleep() && !damaged);
+        watch(core.watchedPeers(), core.awaitedPeers());
+        tellWhetherAsleep(core.isQuiesced() && !damaged);
         boolean wasTransferring = transferring;
         transferring = core.isTransferring();
         if (transferring && !wasTransferring && transfer == null) {
@@ -512,7 +512,7 @@ final class RaftMember {
 
     private void tellMembership() {
         Membership present = core.membership();
-        if (core.isMembershipSettled() && !toldMembership.equals(Optional.of(present))) {
+        if (core.isMembershipCommitted() && !toldMembership.equals(Optional.of(present))) {
             toldMembership = Optional.of(present);
             owner.tell(new RaftEvent.MembershipSettled(present));
         }
@@ -586,7 +586,7 @@ final class RaftMember {
             }
         });
         tellMembership(); // before what was committed with it: by that a leader judges whether a move is done
-        out.committed().ifPresent(index -> owner.tell(new RaftEvent.Committed(index, core.hasAllThatIsCommitted())));
+        out.committed().ifPresent(index -> owner.tell(new RaftEvent.Committed(index, core.hasAllCommittedEntries())));
         out.reads().forEach(read -> owner.tell(new RaftEvent.ReadIndexAnswered(read.readId(), read.outcome())));
     }
 

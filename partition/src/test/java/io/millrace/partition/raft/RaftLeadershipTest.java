@@ -349,11 +349,7 @@ class RaftLeadershipTest {
 
     /** A leader whose no-op everybody has, knows to be committed, and acknowledged just now. */
     private static CoreOnBench quiet() {
-        return quiet(SETTINGS);
-    }
-
-    private static CoreOnBench quiet(RaftSettings settings) {
-        CoreOnBench bench = leader(3, settings, 1);
+        CoreOnBench bench = leader(3, SETTINGS, 1);
         bench.sent(firstRead(2), 2, 0);
         bench.sent(firstRead(3, 2), 2, 0);
         bench.allDurable();
@@ -363,9 +359,5 @@ class RaftLeadershipTest {
         bench.receiveAccepted(2, 2);
         bench.receiveAccepted(3, 2);
         return bench;
-    }
-
-    private static List<NodeId> receivers(Output output) {
-        return output.replicate().stream().map(Output.Replicate::to).toList();
     }
 }

@@ -65,7 +65,7 @@ class RaftQuiescenceTest {
             bench.propose(1);
             bench.allDurable();
             beat(bench, 100, 2, 3); // they have nothing newer than before
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
@@ -77,7 +77,7 @@ class RaftQuiescenceTest {
                 bench.receiveAccepted(3, 2);
                 bench.elapse(100);
             }
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
             idleUntilAsleep(bench, 2, 3);
         }
 
@@ -88,7 +88,7 @@ class RaftQuiescenceTest {
             bench.receiveAccepted(3, 2);
             assertThat(bench.core.commitIndex()).isEqualTo(2);
             beatWithoutDisk(bench, 100, 2, 3);
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
@@ -96,7 +96,7 @@ class RaftQuiescenceTest {
             CoreOnBench bench = leader(3, 1);
             bench.receiveAccepted(3, 2);
             beat(bench, 100, 2);
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
@@ -104,7 +104,7 @@ class RaftQuiescenceTest {
             CoreOnBench bench = leader(3, 1);
             bench.step(new Input.Members(Set.of(), Set.of(node(7))));
             beat(bench, 100, 2, 3);
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
             idleUntilAsleep(bench, 2, 3, 7);
         }
 
@@ -112,7 +112,7 @@ class RaftQuiescenceTest {
         void neverIfItIsSetSo() {
             CoreOnBench bench = leader(3, SETTINGS.withQuiesceAfterMillis(RaftSettings.NEVER), 1);
             beat(bench, 1_000, 2, 3);
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
@@ -128,7 +128,7 @@ class RaftQuiescenceTest {
             CoreOnBench bench = follower(3, 1);
             Output output = bench.receive(new Message.Quiesce(node(2), SELF, 2, at(5, 2)));
             assertThat(messages(output, Message.AppendRejected.class)).hasSize(1);
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
@@ -136,21 +136,21 @@ class RaftQuiescenceTest {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 2, at(1, 1), 1, 2);
             bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1))); // overtaken
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
         void aFollowerMaySleepOnALongerLogOfADeposedLeader() {
             CoreOnBench bench = follower(3, 1, 1, 1);
             bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
-            assertThat(bench.core.isAsleep()).isTrue();
+            assertThat(bench.core.isQuiesced()).isTrue();
         }
 
         @Test
         void aDeposedLeaderCannotSendAnybodyToSleep() {
             CoreOnBench bench = follower(3, 1, 5);
             Output output = bench.receive(new Message.Quiesce(node(2), SELF, 1, at(1, 1)));
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
             assertThat(messages(output, Message.AppendRejected.class))
                     .extracting(Message::term)
                     .containsExactly(5L);
@@ -161,7 +161,7 @@ class RaftQuiescenceTest {
             CoreOnBench bench = sleepingLeader();
             bench.receiveAccepted(2, 2);
             bench.receiveVote(3);
-            assertThat(bench.core.isAsleep()).isTrue();
+            assertThat(bench.core.isQuiesced()).isTrue();
         }
     }
 
@@ -221,7 +221,7 @@ class RaftQuiescenceTest {
             CoreOnBench bench = sleepingFollower();
             Output first = bench.receivePreVoteRequest(3, 3, at(1, 1));
             assertThat(messages(first, Message.PreVoteResponse.class)).noneMatch(Message.PreVoteResponse::granted);
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
@@ -242,7 +242,7 @@ class RaftQuiescenceTest {
             assertThat(messages(output, Message.PreVoteResponse.class))
                     .hasSize(1)
                     .noneMatch(Message.PreVoteResponse::granted);
-            assertThat(bench.core.isAsleep()).isTrue();
+            assertThat(bench.core.isQuiesced()).isTrue();
         }
 
         @Test
@@ -259,7 +259,7 @@ class RaftQuiescenceTest {
         @Test
         void aFollowerElectsSoonAfterItsLeadersNodeIsLost() {
             CoreOnBench bench = sleepingFollower();
-            assertThat(bench.core.watched()).containsExactly(node(2));
+            assertThat(bench.core.watchedPeers()).containsExactly(node(2));
             Output output = bench.step(new Input.PeerUnreachable(node(2)));
             assertThat(output.deadlineMillis() - bench.nowMillis())
                     .as("at a random time, because many groups wake at once")
@@ -273,26 +273,26 @@ class RaftQuiescenceTest {
         void theLossOfAnyOtherNodeIsNoneOfItsBusiness() {
             CoreOnBench bench = sleepingFollower();
             bench.step(new Input.PeerUnreachable(node(3)));
-            assertThat(bench.core.isAsleep()).isTrue();
+            assertThat(bench.core.isQuiesced()).isTrue();
         }
 
         @Test
         void aLeaderSleepsOnWithoutAFollowerThatLacksNothing() {
             CoreOnBench bench = sleepingLeader();
-            assertThat(bench.core.watched()).containsExactlyInAnyOrder(node(2), node(3));
+            assertThat(bench.core.watchedPeers()).containsExactlyInAnyOrder(node(2), node(3));
             assertThat(bench.step(new Input.PeerUnreachable(node(3))).messages())
                     .isEmpty();
-            assertThat(bench.core.isAsleep()).isTrue();
-            assertThat(bench.core.watched()).containsExactly(node(2));
-            assertThat(bench.core.awaited()).containsExactly(node(3));
-            assertThat(bench.core.membersWithout(1)).isEqualTo(1);
-            assertThat(bench.core.votersWith(1)).isEqualTo(2);
+            assertThat(bench.core.isQuiesced()).isTrue();
+            assertThat(bench.core.watchedPeers()).containsExactly(node(2));
+            assertThat(bench.core.awaitedPeers()).containsExactly(node(3));
+            assertThat(bench.core.countLaggingMembers(1)).isEqualTo(1);
+            assertThat(bench.core.countInSyncVoters(1)).isEqualTo(2);
 
             assertThat(bench.step(new Input.PeerReachable(node(3))).messages()).isEmpty();
-            assertThat(bench.core.isAsleep()).isTrue();
-            assertThat(bench.core.watched()).containsExactlyInAnyOrder(node(2), node(3));
-            assertThat(bench.core.membersWithout(1)).isZero();
-            assertThat(bench.core.votersWith(1)).isEqualTo(3);
+            assertThat(bench.core.isQuiesced()).isTrue();
+            assertThat(bench.core.watchedPeers()).containsExactlyInAnyOrder(node(2), node(3));
+            assertThat(bench.core.countLaggingMembers(1)).isZero();
+            assertThat(bench.core.countInSyncVoters(1)).isEqualTo(3);
         }
 
         @Test
@@ -311,13 +311,13 @@ class RaftQuiescenceTest {
             bench.receiveAccepted(3, 2);
             bench.step(new Input.PeerUnreachable(node(2)));
             idleUntilAsleep(bench, 3);
-            assertThat(bench.core.awaited()).containsExactly(node(2));
+            assertThat(bench.core.awaitedPeers()).containsExactly(node(2));
 
             Output output = bench.step(new Input.PeerReachable(node(2)));
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
             assertThat(messages(output, Message.AppendRequest.class)).hasSize(2);
             beat(bench, 100, 3);
-            assertThat(bench.core.isAsleep())
+            assertThat(bench.core.isQuiesced())
                     .as("it lacks something, and can be reached")
                     .isFalse();
         }
@@ -328,9 +328,9 @@ class RaftQuiescenceTest {
             bench.step(new Input.PeerUnreachable(node(2)));
             bench.step(new Input.PeerUnreachable(node(3)));
             beat(bench, 3);
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
             beat(bench, 100, 2);
-            assertThat(bench.core.isAsleep()).as("what is said counts").isFalse();
+            assertThat(bench.core.isQuiesced()).as("what is said counts").isFalse();
         }
 
         @Test
@@ -345,7 +345,7 @@ class RaftQuiescenceTest {
         void aFollowerWhoseLeaderEndsStandsForElectionSoon() {
             CoreOnBench bench = sleepingFollower();
             bench.receive(new Message.Resigned(node(2), SELF, 2));
-            assertThat(bench.core.isAsleep()).isFalse();
+            assertThat(bench.core.isQuiesced()).isFalse();
             assertThat(bench.core.deadlineMillis() - bench.nowMillis()).isLessThanOrEqualTo(500L);
         }
     }
@@ -364,7 +364,7 @@ class RaftQuiescenceTest {
     private static CoreOnBench sleepingFollower() {
         CoreOnBench bench = follower(3, 1);
         bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
-        assertThat(bench.core.isAsleep()).isTrue();
+        assertThat(bench.core.isQuiesced()).isTrue();
         bench.sleep(AN_HOUR);
         return bench;
     }
@@ -375,7 +375,7 @@ class RaftQuiescenceTest {
             bench.allDurable();
             bench.allAccepted(peers);
             Output output = bench.elapse(100);
-            if (bench.core.isAsleep()) {
+            if (bench.core.isQuiesced()) {
                 return output;
             }
         }

@@ -145,12 +145,12 @@ class RaftReadIndexTest {
             for (int peer = 2; peer <= 3; peer++) {
                 bench.sent(new Output.Replicate(node(peer), 2, at(1, 1), 2, 2, 1), 2, 0);
             }
-            for (int i = 0; i < 100 && !bench.core.isAsleep(); i++) {
+            for (int i = 0; i < 100 && !bench.core.isQuiesced(); i++) {
                 bench.receiveAccepted(2, 2);
                 bench.receiveAccepted(3, 2);
                 bench.elapse(100);
             }
-            assertThat(bench.core.isAsleep()).isTrue();
+            assertThat(bench.core.isQuiesced()).isTrue();
             assertThat(messages(bench.step(new Input.ReadIndex(1)), Message.LeadershipProbe.class))
                     .hasSize(2);
             assertThat(confirm(bench, 2, 1).reads()).containsExactly(new ReadAnswer(1, new Ready(2)));
@@ -229,9 +229,9 @@ class RaftReadIndexTest {
             CoreOnBench bench = followerOfSecond();
             ask(bench, 7);
             bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
-            assertThat(bench.core.isAsleep()).isTrue();
+            assertThat(bench.core.isQuiesced()).isTrue();
             assertThat(bench.timeOut().reads()).containsExactly(new ReadAnswer(7, new Refused(Reason.NO_ANSWER)));
-            assertThat(bench.core.isAsleep()).isTrue();
+            assertThat(bench.core.isQuiesced()).isTrue();
             assertThat(bench.core.deadlineMillis()).isEqualTo(Long.MAX_VALUE);
         }
 

@@ -57,9 +57,9 @@ class RaftRebuildTest {
             bench.step(new Input.Damaged());
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3).with(SELF, Standing.RETURNING, 1));
             bench.allDurable();
-            assertThat(bench.core.mustBeginAnew()).as("it may yet be cut off").isFalse();
+            assertThat(bench.core.mustDiscardLog()).as("it may yet be cut off").isFalse();
             bench.receiveAppend(2, 1, at(2, 1), 2);
-            assertThat(bench.core.mustBeginAnew()).isTrue();
+            assertThat(bench.core.mustDiscardLog()).isTrue();
         }
 
         @Test
@@ -68,8 +68,8 @@ class RaftRebuildTest {
             CoreOnBench anew = restarted(3, begun);
             anew.receiveConfiguration(2, 1, LogPosition.ZERO, 1, voters(1, 2, 3).with(SELF, Standing.RETURNING, 1));
             anew.allDurable();
-            assertThat(anew.core.mustBeginAnew()).isFalse();
-            assertThat(anew.core.remembers()).isTrue();
+            assertThat(anew.core.mustDiscardLog()).isFalse();
+            assertThat(anew.core.isRecovered()).isTrue();
         }
 
         @Test

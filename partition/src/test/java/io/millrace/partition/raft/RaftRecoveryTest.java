@@ -91,7 +91,7 @@ class RaftRecoveryTest {
             CoreOnBench bench = recovering();
             bench.receiveConfiguration(2, 5, LogPosition.ZERO, 0, WITHOUT_ITS_VOTE);
             bench.allDurable();
-            assertThat(bench.core.remembers()).as("it may yet be replaced").isFalse();
+            assertThat(bench.core.isRecovered()).as("it may yet be replaced").isFalse();
             Output known = bench.receiveAppend(2, 5, at(1, 5), 1);
             assertThat(known.hardState().orElseThrow().recovering()).isFalse();
             bench.sleep(600);
@@ -105,7 +105,7 @@ class RaftRecoveryTest {
             bench.receiveConfiguration(2, 5, LogPosition.ZERO, 0, WITHOUT_ITS_VOTE);
             bench.receiveConfiguration(2, 5, at(1, 5), 0, voters(1, 2, 3).with(SELF, Standing.VOTER, NEW_DISK));
             bench.allDurable();
-            assertThat(bench.core.remembers()).isTrue();
+            assertThat(bench.core.isRecovered()).isTrue();
         }
 
         /** Found by the simulator: a crash would leave it with the founding members. */
@@ -116,9 +116,9 @@ class RaftRecoveryTest {
             Output committed = bench.receiveAppend(2, 5, at(1, 5), 1);
             assertThat(committed.committed()).hasValue(1);
             assertThat(committed.hardState()).isEmpty();
-            assertThat(bench.core.remembers()).isFalse();
+            assertThat(bench.core.isRecovered()).isFalse();
             bench.allDurable();
-            assertThat(bench.core.remembers()).isTrue();
+            assertThat(bench.core.isRecovered()).isTrue();
         }
 
         @Test
@@ -139,7 +139,7 @@ class RaftRecoveryTest {
                     2, 5, LogPosition.ZERO, 0, voters(1, 2, 3).with(SELF, Standing.RETURNING, NEW_DISK + 1));
             bench.allDurable();
             bench.receiveAppend(2, 5, at(1, 5), 1);
-            assertThat(bench.core.remembers()).isFalse();
+            assertThat(bench.core.isRecovered()).isFalse();
         }
 
         @Test
@@ -148,7 +148,7 @@ class RaftRecoveryTest {
             bench.receiveConfiguration(2, 5, LogPosition.ZERO, 0, WITHOUT_ITS_VOTE);
             bench.allDurable();
             HardState known = bench.receiveAppend(2, 5, at(1, 5), 1).hardState().orElseThrow();
-            assertThat(restarted(3, known, 5).core.remembers()).isTrue();
+            assertThat(restarted(3, known, 5).core.isRecovered()).isTrue();
             assertThat(restarted(3, known, 5).membership()).isEqualTo(WITHOUT_ITS_VOTE);
         }
 

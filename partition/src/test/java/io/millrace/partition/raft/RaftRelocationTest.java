@@ -37,10 +37,10 @@ class RaftRelocationTest {
         bench.allDurable();
         bench.allAccepted(2, 4);
         assertThat(bench.membership()).isEqualTo(voters(1, 2, 4));
-        assertThat(bench.core.isMembershipSettled()).isFalse();
+        assertThat(bench.core.isMembershipCommitted()).isFalse();
         bench.allDurable();
         bench.allAccepted(2, 4);
-        assertThat(bench.core.isMembershipSettled()).isTrue();
+        assertThat(bench.core.isMembershipCommitted()).isTrue();
         assertThat(bench.membership()).isEqualTo(voters(1, 2, 4));
     }
 
@@ -135,18 +135,18 @@ class RaftRelocationTest {
         RaftSettings settings = CoreOnBench.SETTINGS.withQuiesceAfterMillis(100);
         CoreOnBench bench = leader(1, settings, 1);
         bench.allDurable();
-        while (!bench.core.isAsleep()) {
+        while (!bench.core.isQuiesced()) {
             bench.elapse(100);
         }
         sendAll(bench, bench.step(target(1, 2)));
-        assertThat(bench.core.isAsleep()).isFalse();
+        assertThat(bench.core.isQuiesced()).isFalse();
         for (int i = 0; i < 10; i++) {
             sendAll(bench, bench.elapse(100));
             sendAll(bench, bench.allDurable());
             sendAll(bench, bench.allAccepted(2));
         }
         assertThat(bench.membership()).isEqualTo(voters(1, 2));
-        assertThat(bench.core.isAsleep()).isTrue();
+        assertThat(bench.core.isQuiesced()).isTrue();
     }
 
     /** What is asked for is read. */
@@ -164,7 +164,7 @@ class RaftRelocationTest {
         for (int i = 0; i < 50; i++) {
             bench.elapse(100);
         }
-        assertThat(bench.core.isAsleep()).isFalse();
+        assertThat(bench.core.isQuiesced()).isFalse();
         assertThat(bench.membership()).hasToString("1, 2 learner");
     }
 

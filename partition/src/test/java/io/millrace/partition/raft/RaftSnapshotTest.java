@@ -349,8 +349,8 @@ class RaftSnapshotTest {
         Payload bytes =
                 SnapshotCodec.encode(new Snapshot(at(4, 1), 0, new Configuration(at(3, 1), readmitted), Payload.EMPTY));
         bench.receive(new Message.InstallSnapshot(node(2), SELF, 3, SnapshotCodec.idOf(bytes), 0, bytes));
-        assertThat(bench.core.remembers()).as("a crash would take it away").isFalse();
+        assertThat(bench.core.isRecovered()).as("a crash would take it away").isFalse();
         bench.allDurable();
-        assertThat(bench.core.remembers()).isTrue();
+        assertThat(bench.core.isRecovered()).isTrue();
     }
 }

@@ -27,7 +27,7 @@ final class FailureDetector {
 
     /** Until this member relies on others, or on nobody. A sole voter relies on nobody, and may still await a learner. */
     void watch(Shell sleeper, Set<NodeId> nodes) {
-        if (!nodes.isEmpty() || !sleeper.core().awaited().isEmpty()) {
+        if (!nodes.isEmpty() || !sleeper.core().awaitedPeers().isEmpty()) {
             sleeps++;
             Map<NodeId, Integer> lives = new TreeMap<>();
             nodes.forEach(node -> lives.put(node, member(node).lives()));
@@ -71,7 +71,7 @@ final class FailureDetector {
                     return;
                 }
             }
-            for (NodeId absent : sleeper.core().awaited()) {
+            for (NodeId absent : sleeper.core().awaitedPeers()) {
                 if (!isLost(sleeper.id(), absent, member(absent).lives())) {
                     sleeper.deliver(new Input.PeerReachable(absent));
                     return;

@@ -74,7 +74,7 @@ final class LeaderChecks {
             asleep.remove(shell.id());
             return;
         }
-        if (shell.core().isAsleep()) {
+        if (shell.core().isQuiesced()) {
             asleep.add(shell.id());
         } else if (asleep.remove(shell.id())) {
             world.members.keySet().forEach(member -> heard(shell.id(), member));

@@ -274,7 +274,7 @@ final class SafetyChecks {
 
     /** Who has lost its journal and not its log goes by none until it is admitted. */
     void hasConfigurationOfItsLog(Shell shell) {
-        if (!shell.core().remembers()) {
+        if (!shell.core().isRecovered()) {
             return;
         }
         Membership expected = latestIn(configurationsOf(shell.id()));

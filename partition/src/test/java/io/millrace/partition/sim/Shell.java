@@ -332,9 +332,9 @@ final class Shell implements LogWriter.Listener {
             role = change.role();
             leader = change.leader();
         });
-        if (!watched.equals(core.watched()) || !awaited.equals(core.awaited())) {
-            watched = core.watched();
-            awaited = core.awaited();
+        if (!watched.equals(core.watchedPeers()) || !awaited.equals(core.awaitedPeers())) {
+            watched = core.watchedPeers();
+            awaited = core.awaitedPeers();
             world.failureDetector.watch(this, watched);
         }
         world.trace.at(member.id, input, standing());
@@ -397,7 +397,7 @@ final class Shell implements LogWriter.Listener {
         });
         output.committed().ifPresent(index -> {
             world.checks.committed(this, index);
-            partition.tell(new RaftEvent.Committed(index, core.hasAllThatIsCommitted()));
+            partition.tell(new RaftEvent.Committed(index, core.hasAllCommittedEntries()));
         });
         output.reads().forEach(read -> partition.tell(new RaftEvent.ReadIndexAnswered(read.readId(), read.outcome())));
         if (crashesHere()) {
@@ -420,7 +420,7 @@ final class Shell implements LogWriter.Listener {
                 inbox.addFirst(held.removeLast());
             }
         }
-        if (core.mustBeginAnew()) {
+        if (core.mustDiscardLog()) {
             member.beginAnew();
         }
     }

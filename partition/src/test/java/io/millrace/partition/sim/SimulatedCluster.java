@@ -107,7 +107,7 @@ final class SimulatedCluster {
                     world.timeline.nowMillis() + RELOCATION_MILLIS,
                     () -> world.shells().stream()
                             .anyMatch(shell -> shell.believesToLead()
-                                    && shell.core().isMembershipSettled()
+                                    && shell.core().isMembershipCommitted()
                                     && shell.core().membership().voters().equals(world.target())
                                     && shell.core().membership().learners().isEmpty()));
         }
@@ -139,7 +139,7 @@ final class SimulatedCluster {
                 "sleep",
                 world.timeline.nowMillis() + RECOVERY_MILLIS,
                 () -> !world.group().isEmpty()
-                        && world.group().stream().allMatch(shell -> shell.core().isAsleep()));
+                        && world.group().stream().allMatch(shell -> shell.core().isQuiesced()));
         Shell leader =
                 world.group().stream().filter(Shell::believesToLead).findFirst().orElseThrow();
         boolean othersSuffice = leader.core().membership().voters().size() >= 3
@@ -197,7 +197,7 @@ final class SimulatedCluster {
 
     /** Whether nobody is still on the way back. */
     private static boolean isWhole(List<Shell> group) {
-        return !group.isEmpty() && group.stream().allMatch(shell -> shell.core().remembers());
+        return !group.isEmpty() && group.stream().allMatch(shell -> shell.core().isRecovered());
     }
 
     private void telling(Runnable action) {

@@ -149,7 +149,7 @@ public final class SimulatedGroup {
     /** The brokers that hold the group, if its leader is there and nothing about them is under way. */
     public Optional<Set<Integer>> settledOn(int broker) {
         Shell shell = shell(broker);
-        if (shell == null || !shell.partition().isServing() || !shell.core().isMembershipSettled()) {
+        if (shell == null || !shell.partition().isServing() || !shell.core().isMembershipCommitted()) {
             return Optional.empty();
         }
         Membership membership = shell.core().membership();
@@ -198,7 +198,7 @@ public final class SimulatedGroup {
         List<Shell> group = world.group();
         return !group.isEmpty()
                 && group.stream()
-                        .allMatch(shell -> shell.core().remembers()
+                        .allMatch(shell -> shell.core().isRecovered()
                                 && shell.core().membership().members().size() == group.size())
                 && world.checks.areEqual(group);
     }
