@@ -88,6 +88,7 @@ import io.millrace.partition.replica.OpenLogs;
 import io.millrace.partition.replica.OutOfSpace;
 import io.millrace.partition.replica.ReplicaContext;
 import io.millrace.partition.replica.ReplicaId;
+import io.millrace.partition.replica.PartitionControl;
 import io.millrace.partition.replica.ReplicaMessage;
 import io.millrace.partition.replica.ReplicaSharding;
 import io.millrace.partition.replica.Scrubber;
@@ -484,7 +485,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         getContext()
                 .getSystem()
                 .eventStream()
-                .tell(new EventStream.Publish<>(new ReplicaMessage.ApplyRetention(nowMillis)));
+                .tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(nowMillis)));
         return this;
     }
 

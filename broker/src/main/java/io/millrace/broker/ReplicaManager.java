@@ -18,6 +18,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.log.Retention;
 import io.millrace.partition.replica.PeerRouter;
 import io.millrace.partition.replica.ReplicaId;
+import io.millrace.partition.replica.PartitionControl;
 import io.millrace.partition.replica.ReplicaMessage;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -62,7 +63,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         INSTANCE
     }
 
-    private record Relocated(ReplicaMessage.Relocated replica) implements Command {}
+    private record Relocated(PartitionControl.Reassigned replica) implements Command {}
 
     private enum Report implements Command {
         INSTANCE
@@ -87,7 +88,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
     private final PeerRouter replicas;
     private final ActorRef<LeaderDirectory.Command> directory;
     private final ActorRef<ControllerCommand> controller;
-    private final ActorRef<ReplicaMessage.Relocated> relocated;
+    private final ActorRef<PartitionControl.Reassigned> relocated;
     private final ActorRef<ControllerReply> answers;
     private final LeftoverDirectories leftovers;
     private final Executor blocking;
@@ -101,12 +102,12 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
     /** Assigned, and not told to open yet. */
     private final Set<ReplicaId> toOpen = new LinkedHashSet<>();
     /** Who shall hold the partition, where that is not told yet. */
-    private final Map<ReplicaId, ReplicaMessage.Relocate> toTell = new LinkedHashMap<>();
+    private final Map<ReplicaId, PartitionControl.Reassign> toTell = new LinkedHashMap<>();
     /**
      * Of those, and of those that know, what is under way. They are told again and again: a replica that comes back to a broker which is
      * just deleting it may be started by its leader's next message, and not by ours, which went down with the old one.
      */
-    private final Map<ReplicaId, ReplicaMessage.Relocate> underWay = new LinkedHashMap<>();
+    private final Map<ReplicaId, PartitionControl.Reassign> underWay = new LinkedHashMap<>();
     /** What the controller has yet to hear. */
     private final Map<ReplicaId, MetadataCommand.PartitionReassigned> done = new LinkedHashMap<>();
 
@@ -154,7 +155,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         this.replicas = replicas;
         this.directory = directory;
         this.controller = controller;
-        this.relocated = context.messageAdapter(ReplicaMessage.Relocated.class, Relocated::new);
+        this.relocated = context.messageAdapter(PartitionControl.Reassigned.class, Relocated::new);
         this.answers = context.messageAdapter(ControllerReply.class, reply -> Reported.INSTANCE);
         this.leftovers = new LeftoverDirectories(replicaRoot, brokerId);
         this.blocking = blocking;
@@ -235,7 +236,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
                 toReconfigure.add(replica);
             }
             if (topic.isOn(brokerId, partition) && reassignment.isPresent() && !isKnown) {
-                ReplicaMessage.Relocate wish = new ReplicaMessage.Relocate(
+                PartitionControl.Reassign wish = new PartitionControl.Reassign(
                         reassignment.get().index(), Set.copyOf(topic.wanted(partition)), relocated);
                 toTell.put(replica, wish);
                 underWay.put(replica, wish);
@@ -284,7 +285,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
             return;
         }
         toOpen.removeIf(replica -> replicas.tell(replica, ReplicaMessage.Open.INSTANCE));
-        toReconfigure.removeIf(replica -> replicas.tell(replica, ReplicaMessage.Reconfigure.INSTANCE));
+        toReconfigure.removeIf(replica -> replicas.tell(replica, PartitionControl.Reconfigure.INSTANCE));
         toTell.entrySet().removeIf(wish -> replicas.tell(wish.getKey(), wish.getValue()));
         if (!toOpen.isEmpty() || !toReconfigure.isEmpty() || !toTell.isEmpty()) {
             timers.startSingleTimer(Retry.INSTANCE, RETRY_AFTER);

@@ -18,6 +18,7 @@ import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.partition.log.Retention;
 import io.millrace.partition.replica.PeerRouter;
 import io.millrace.partition.replica.ReplicaId;
+import io.millrace.partition.replica.PartitionControl;
 import io.millrace.partition.replica.ReplicaMessage;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -90,16 +91,16 @@ class ReplicaManagerTest {
 
         replica.expectMessage(ReplicaMessage.Open.INSTANCE);
         for (int times = 0; times < 3; times++) {
-            assertThat(replica.expectMessageClass(ReplicaMessage.Relocate.class).brokers())
+            assertThat(replica.expectMessageClass(PartitionControl.Reassign.class).brokers())
                     .isEqualTo(Set.of(1));
             TIME.timePasses(Duration.ofSeconds(5));
         }
-        assertThat(replica.expectMessageClass(ReplicaMessage.Relocate.class).index())
+        assertThat(replica.expectMessageClass(PartitionControl.Reassign.class).index())
                 .isEqualTo(5);
 
         apply(new MetadataCommand.CompleteReassignments(
                 1, List.of(new MetadataCommand.PartitionReassigned("orders", TOPIC_ID, 0, 5))));
-        replica.expectMessageClass(ReplicaMessage.Relocate.class); // who it is with now
+        replica.expectMessageClass(PartitionControl.Reassign.class); // who it is with now
         TIME.expectNoMessageFor(Duration.ofSeconds(20), replica);
     }
 }

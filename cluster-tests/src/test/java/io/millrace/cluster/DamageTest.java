@@ -41,7 +41,7 @@ class DamageTest {
             ProcessCluster.await("the damaged log is set aside", () -> Files.isDirectory(aside));
             ProcessCluster.await("the follower has everything again", () -> isInSync(cluster, leader, follower));
             assertThat(Files.readString(cluster.outputOf(follower)))
-                    .contains("goes on with a damaged log", "the checksum of the frame does not hold")
+                    .contains("continues with a damaged log", "the checksum of the frame does not hold")
                     .contains("sets its damaged log aside");
             assertThat(cluster.awaitLeader("kept", 0)).isEqualTo(leader);
 

@@ -1,35 +1,58 @@
 package io.millrace.partition;
 
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** What decides stays free of actors, threads, clocks and I/O, so that a simulation can replay it from a seed. */
+/** The dependency rules of this module. */
 @AnalyzeClasses(packages = "io.millrace.partition", importOptions = ImportOption.DoNotIncludeTests.class)
 class PurityTest {
 
-    private static final String RAFT = "io.millrace.partition.raft..";
-    private static final String STATE = "io.millrace.partition.state..";
+    private static final DescribedPredicate<JavaClass> PURE = resideInAnyPackage(
+            "io.millrace.partition.raft.core..",
+            "io.millrace.partition.raft.leader..",
+            "io.millrace.partition.raft.membership..",
+            "io.millrace.partition.raft.message..",
+            "io.millrace.partition.raft.model..",
+            "io.millrace.partition.raft.snapshot..",
+            "io.millrace.partition.producer..",
+            "io.millrace.partition.replica.offsets..");
+
+    private static final DescribedPredicate<JavaClass> PLAIN_JAVA = resideInAnyPackage(
+            "java.lang",
+            "java.util", // Without subpackages, which excludes java.util.concurrent.
+            "java.util.function",
+            "java.util.stream",
+            "java.util.zip", // For checksums.
+            "org.jspecify..",
+            "com.google.errorprone.annotations..");
+
+    /** Pure packages use no actors, threads, clocks or I/O, so that a simulation can replay them from a seed. */
+    @ArchTest
+    static final ArchRule purePackagesDependOnlyOnPlainJava =
+            classes().that(PURE).should().onlyDependOnClassesThat(PURE.or(PLAIN_JAVA));
+
+    /** The metadata quorum runs on the same Raft packages. */
+    @ArchTest
+    static final ArchRule raftDoesNotDependOnPartitionSemantics = noClasses()
+            .that()
+            .resideInAPackage("io.millrace.partition.raft..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage(
+                    "io.millrace.partition.replica..",
+                    "io.millrace.partition.producer..",
+                    "io.millrace.partition.hosting..");
 
     @ArchTest
-    static final ArchRule raftAndStateDependOnNothingButPlainJava = classes()
-            .that()
-            .resideInAnyPackage(RAFT, STATE)
-            .should()
-            .onlyDependOnClassesThat()
-            .resideInAnyPackage(
-                    RAFT,
-                    STATE,
-                    // Without subpackages: java.util.concurrent stays out.
-                    "java.lang",
-                    "java.util",
-                    "java.util.function",
-                    "java.util.stream",
-                    "java.util.zip", // checksums
-                    "org.jspecify..",
-                    "com.google.errorprone.annotations..")
-            .allowEmptyShould(true);
+    static final ArchRule packagesHaveNoCycles =
+            slices().matching("io.millrace.(**)").should().beFreeOfCycles();
 }

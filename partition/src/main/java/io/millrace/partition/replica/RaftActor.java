@@ -145,7 +145,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
 
         @Override
         public void forgetHistory() throws IOException {
-            HistorySnapshots.deleteAll(context.disk().storageOf(group.id()));
+            group.derivedFiles().deleteAll(context.disk().storageOf(group.id()));
         }
 
         @Override

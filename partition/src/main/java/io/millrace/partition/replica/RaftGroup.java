@@ -1,5 +1,7 @@
 package io.millrace.partition.replica;
 
+import java.io.IOException;
+import io.millrace.partition.log.Storage;
 import io.millrace.partition.log.OffsetReader;
 import io.millrace.partition.raft.Membership;
 import io.millrace.partition.raft.NodeId;
@@ -22,7 +24,26 @@ public record RaftGroup(
         boolean isFounder,
         int others,
         OffsetReader offsets,
-        Supplier<StateMachine> stateMachines) {
+        Supplier<StateMachine> stateMachines,
+        DerivedFiles derivedFiles) {
+
+    /** The files that the owner of the group computes from the log and keeps in the log's directory. */
+    @FunctionalInterface
+    public interface DerivedFiles {
+        /** Deletes the files, because the log that they describe is being replaced. Blocks. */
+        void deleteAll(Storage storage) throws IOException;
+    }
+
+    /** Describes a group whose owner keeps no files of its own. */
+    public RaftGroup(
+            ReplicaId id,
+            Membership founding,
+            boolean isFounder,
+            int others,
+            OffsetReader offsets,
+            Supplier<StateMachine> stateMachines) {
+        this(id, founding, isFounder, others, offsets, stateMachines, storage -> {});
+    }
 
     NodeId self() {
         return new NodeId(id.brokerId());

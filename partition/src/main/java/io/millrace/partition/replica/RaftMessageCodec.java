@@ -159,12 +159,12 @@ final class RaftMessageCodec {
 
     /** Payloads are copied out of the buffer. */
     static Message read(ByteBuffer from) {
-        return read(from, ReplicaSerializer::getPayload);
+        return read(from, LengthPrefixed::getPayload);
     }
 
     /** @param from on the heap; payloads keep it, and nobody may write to it any more */
     static Message readSharing(ByteBuffer from) {
-        return read(from, ReplicaSerializer::sharePayload);
+        return read(from, LengthPrefixed::sharePayload);
     }
 
     private static Message read(ByteBuffer from, Function<ByteBuffer, Payload> payloads) {

@@ -169,9 +169,9 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         } else if (message instanceof PartitionCommand.Produce produce) {
             to.putLong(produce.requestId()).putInt(produce.recordCount());
             putRef(to, produce.replyTo());
-            putPayload(to, produce.batches());
+            LengthPrefixed.putPayload(to, produce.batches());
             if (produce.hashes().sizeBytes() > 0) {
-                putPayload(to, produce.hashes());
+                LengthPrefixed.putPayload(to, produce.hashes());
             }
         } else if (message instanceof PartitionCommand.Fetch fetch) {
             to.putLong(fetch.requestId()).putLong(fetch.offset()).putInt(fetch.maxBytes());
@@ -212,10 +212,10 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         } else if (message instanceof PartitionCommand.Coordinate coordinate) {
             to.putLong(coordinate.requestId()).putLong(coordinate.maxWaitMillis());
             putRef(to, coordinate.replyTo());
-            putPayload(to, coordinate.request());
+            LengthPrefixed.putPayload(to, coordinate.request());
         } else if (message instanceof PartitionReply.Coordinated coordinated) {
             to.putLong(coordinated.requestId());
-            putPayload(to, coordinated.answer());
+            LengthPrefixed.putPayload(to, coordinated.answer());
         } else if (message instanceof PartitionCommand.TransferLeadership transfer) {
             to.putLong(transfer.requestId());
             putBroker(to, transfer.target());
@@ -276,8 +276,8 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             case PRODUCE, PRODUCE_HASHED -> {
                 int records = from.getInt();
                 ActorRef<PartitionReply> replyTo = getRef(from);
-                Payload batches = getPayload(from);
-                Payload hashes = manifest.equals(PRODUCE) ? Payload.EMPTY : getPayload(from);
+                Payload batches = LengthPrefixed.getPayload(from);
+                Payload hashes = manifest.equals(PRODUCE) ? Payload.EMPTY : LengthPrefixed.getPayload(from);
                 return new PartitionCommand.Produce(id, batches, records, hashes, replyTo);
             }
             case FETCH -> {
@@ -313,7 +313,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             case FETCHED -> {
                 long logStartOffset = from.getLong();
                 long highWatermark = from.getLong();
-                return new PartitionReply.Fetched(id, LogSlice.of(getPayload(from)), logStartOffset, highWatermark);
+                return new PartitionReply.Fetched(id, LogSlice.of(LengthPrefixed.getPayload(from)), logStartOffset, highWatermark);
             }
             case OFFSETS -> {
                 long logStartOffset = from.getLong();
@@ -326,10 +326,10 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             case COORDINATE -> {
                 long maxWaitMillis = from.getLong();
                 ActorRef<PartitionReply> replyTo = getRef(from);
-                return new PartitionCommand.Coordinate(id, getPayload(from), maxWaitMillis, replyTo);
+                return new PartitionCommand.Coordinate(id, LengthPrefixed.getPayload(from), maxWaitMillis, replyTo);
             }
             case COORDINATED -> {
-                return new PartitionReply.Coordinated(id, getPayload(from));
+                return new PartitionReply.Coordinated(id, LengthPrefixed.getPayload(from));
             }
             case TRANSFER -> {
                 return new PartitionCommand.TransferLeadership(id, getBroker(from), getRef(from));
@@ -448,36 +448,6 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     }
 
     private static String getString(ByteBuffer from) {
-        return new String(getBytes(from), StandardCharsets.UTF_8);
-    }
-
-    static void putPayload(ByteBuffer to, Payload payload) {
-        to.putInt(payload.sizeBytes()).put(payload.array(), payload.arrayOffset(), payload.sizeBytes());
-    }
-
-    static Payload getPayload(ByteBuffer from) {
-        return Payload.wrap(getBytes(from));
-    }
-
-    /** Not copied: the payload is a window on the buffer's array. */
-    static Payload sharePayload(ByteBuffer from) {
-        int length = getLength(from);
-        Payload payload = Payload.wrap(from.array(), from.arrayOffset() + from.position(), length);
-        from.position(from.position() + length);
-        return payload;
-    }
-
-    private static int getLength(ByteBuffer from) {
-        int length = from.getInt();
-        if (length < 0 || length > from.remaining()) {
-            throw new IllegalArgumentException("length " + length + " with " + from.remaining() + " bytes left");
-        }
-        return length;
-    }
-
-    private static byte[] getBytes(ByteBuffer from) {
-        byte[] bytes = new byte[getLength(from)];
-        from.get(bytes);
-        return bytes;
+        return new String(LengthPrefixed.getBytes(from), StandardCharsets.UTF_8);
     }
 }

@@ -36,7 +36,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
     private long startedMillis;
     private Duration reopenAfter = REOPEN_AFTER_MIN;
     private boolean deleting;
-    private ReplicaMessage.@Nullable Relocate relocate;
+    private PartitionControl.@Nullable Reassign relocate;
 
     /**
      * What a replica is told about the life that begins.
@@ -101,7 +101,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(BeginAnew.class, this::onBeginAnew)
                 .onMessageEquals(Deleted.INSTANCE, Behaviors::stopped)
                 .onMessageEquals(ReplicaMessage.Delete.INSTANCE, this::onDelete)
-                .onMessage(ReplicaMessage.Relocate.class, this::onRelocate)
+                .onMessage(PartitionControl.Reassign.class, this::onRelocate)
                 .onAnyMessage(this::onMessage)
                 .build();
     }
@@ -112,7 +112,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
     }
 
     /** A replica that is started again must know as well. */
-    private Behavior<ReplicaMessage> onRelocate(ReplicaMessage.Relocate message) {
+    private Behavior<ReplicaMessage> onRelocate(PartitionControl.Reassign message) {
         relocate = message;
         return onMessage(message);
     }

@@ -1,17 +1,19 @@
 /**
- * A partition's replica as actors: what performs around the pure classes that decide.
+ * A partition's replica: the actor that turns a Raft log into a log of records with offsets.
  *
  * <pre>
- *  PartitionCommand / PartitionReply        RaftCommand / RaftEvent            SegmentedLog (blocking)
- *  front door ─────────────▶ PartitionActor ─────────────────▶ RaftActor ───────────────▶ LogWriter
- *                            sharded entity    ◀───────────────  EventSourced   ◀───────────────  own dispatcher
- *                            offsets, fetches                    RaftCore        durable up to i
- *                                                                   ▲ binary, over PeerLinks or Artery
- *                                                                   ▼
- *                                                                RaftActor of the other brokers
+ *           PartitionCommand                    RaftCommand
+ *   caller -----------------&gt; PartitionActor --------------&gt; RaftActor
+ *          &lt;-----------------                &lt;--------------
+ *           PartitionReply                      RaftEvent
  * </pre>
  *
- * The actor of the cluster's metadata stands in the same place as the PartitionActor, with another state machine.
+ * <p>Start reading at {@code PartitionActor}, which routes messages, and {@code RaftEventHandler}, which follows the
+ * log. This package also holds retention, reassignment and leadership transfer. The subpackages hold the messages
+ * ({@code api}), the write path ({@code produce}), the read path ({@code fetch}), the mapping from indexes to offsets
+ * ({@code offsets}) and the loading of producer state ({@code recovery}).
  */
-@org.jspecify.annotations.NullMarked
+@NullMarked
 package io.millrace.partition.replica;
+
+import org.jspecify.annotations.NullMarked;

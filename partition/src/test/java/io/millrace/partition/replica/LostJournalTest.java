@@ -33,7 +33,7 @@ class LostJournalTest {
     }
 
     private static void relocate(ActorTestKit kit, ReplicaGroup group, long index, int broker) {
-        TestProbe<ReplicaMessage.Relocated> relocated = kit.createTestProbe();
+        TestProbe<PartitionControl.Reassigned> relocated = kit.createTestProbe();
         group.start(broker);
         group.relocate(index, Set.of(broker), relocated.getRef());
         assertThat(relocated.receiveMessage(ReplicaGroup.PATIENCE).replica().brokerId())

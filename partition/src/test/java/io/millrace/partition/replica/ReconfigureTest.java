@@ -135,7 +135,7 @@ class ReconfigureTest {
     }
 
     private static void publishRound() {
-        KIT.system().eventStream().tell(new EventStream.Publish<>(new ReplicaMessage.ApplyRetention(1)));
+        KIT.system().eventStream().tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(1)));
     }
 
     @Test

@@ -20,7 +20,7 @@ class RelocationOfPartitionTest {
     private static long lastTopicId;
 
     private final Path directory;
-    private final TestProbe<ReplicaMessage.Relocated> relocated;
+    private final TestProbe<PartitionControl.Reassigned> relocated;
 
     RelocationOfPartitionTest(@TempDir Path directory) {
         this.directory = directory;
@@ -47,7 +47,7 @@ class RelocationOfPartitionTest {
                 brokers);
     }
 
-    private ReplicaMessage.Relocated awaitRelocated() {
+    private PartitionControl.Reassigned awaitRelocated() {
         return relocated.receiveMessage(ReplicaGroup.PATIENCE);
     }
 
@@ -119,7 +119,7 @@ class RelocationOfPartitionTest {
 
             group.relocate(7, Set.of(4, 5, 6), relocated.getRef());
 
-            ReplicaMessage.Relocated done = awaitRelocated();
+            PartitionControl.Reassigned done = awaitRelocated();
             LeaderObserved last = group.awaitLeader(first.term());
             while (!last.replica().equals(done.replica())) { // one that had to go as well
                 last = group.awaitLeader(last.term());
@@ -168,7 +168,7 @@ class RelocationOfPartitionTest {
         try (ReplicaGroup group = group(7)) {
             LeaderObserved leader = group.awaitLeader(0);
             group.relocate(4, Set.of(7), relocated.getRef());
-            assertThat(awaitRelocated()).isEqualTo(new ReplicaMessage.Relocated(leader.replica(), 4));
+            assertThat(awaitRelocated()).isEqualTo(new PartitionControl.Reassigned(leader.replica(), 4));
             group.relocate(3, Set.of(7), relocated.getRef());
             group.relocate(5, Set.of(7), relocated.getRef());
             assertThat(awaitRelocated().index()).isEqualTo(5);

@@ -158,7 +158,7 @@ final class ReplicaGroup implements AutoCloseable {
         flush = newFlush;
         retention = newRetention;
         dedup = newDedup;
-        running.values().forEach(replica -> replica.tell(ReplicaMessage.Reconfigure.INSTANCE));
+        running.values().forEach(replica -> replica.tell(PartitionControl.Reconfigure.INSTANCE));
     }
 
     /** The settings change while nobody is told, and then the replicas are to be there. */
@@ -210,8 +210,8 @@ final class ReplicaGroup implements AutoCloseable {
     }
 
     /** These brokers are to hold the partition; all replicas that run hear of it. */
-    void relocate(long index, Set<Integer> target, ActorRef<ReplicaMessage.Relocated> replyTo) {
-        running.values().forEach(replica -> replica.tell(new ReplicaMessage.Relocate(index, target, replyTo)));
+    void relocate(long index, Set<Integer> target, ActorRef<PartitionControl.Reassigned> replyTo) {
+        running.values().forEach(replica -> replica.tell(new PartitionControl.Reassign(index, target, replyTo)));
     }
 
     void stop(int broker) {

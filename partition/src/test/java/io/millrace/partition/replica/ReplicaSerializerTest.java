@@ -169,6 +169,19 @@ class ReplicaSerializerTest {
         }
     }
 
+    /** Manifests are part of the wire format, so they must not change when a class is renamed. */
+    @Test
+    void manifestsAreStable() {
+        ReplicaSerializer serializer = new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(kit.system()));
+        List<String> manifests = messages().stream()
+                .filter(message -> !(message instanceof PartitionReply.Status))
+                .map(serializer::manifest)
+                .distinct()
+                .toList();
+        assertThat(String.join(" ", manifests))
+                .isEqualTo("O p ph f2 fa o2 s t rt rtn c rc rp2 rp3 rs rf ro2 rn rr rl ru rd ri rx P");
+    }
+
     @Test
     void noKindOfMessageWasForgotten() {
         Set<Class<?>> tested = new HashSet<>();

@@ -80,7 +80,7 @@ class RetentionOfPartitionTest {
     }
 
     private static void applyRetention(ReplicaGroup group, int broker, long nowMillis) {
-        group.replica(broker).tell(new ReplicaMessage.ApplyRetention(nowMillis));
+        group.replica(broker).tell(new PartitionControl.ApplyRetention(nowMillis));
     }
 
     @Test

@@ -153,7 +153,7 @@ class StorageFaultTest {
         awaitFailed(follower, "No space left on device");
         assertThat(group.produce(group.replica(follower), "c")).isInstanceOf(PartitionReply.DiskFull.class);
         disk(follower).storage.limitTo(Long.MAX_VALUE);
-        ours(LoggingTestKit.info("is opened again")).expect(KIT.system(), () -> {
+        ours(LoggingTestKit.info("Reopening")).expect(KIT.system(), () -> {
             assertThat(group.status(follower).state())
                     .as("until the reserve is there again")
                     .isEqualTo("FAILED");

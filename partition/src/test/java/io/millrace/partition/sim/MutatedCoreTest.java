@@ -1,6 +1,8 @@
 package io.millrace.partition.sim;
 
+import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
 import io.millrace.partition.sim.MutatedSources.Patch;
 import java.io.IOException;
@@ -21,6 +23,11 @@ class MutatedCoreTest {
     private static final int SEEDS = Integer.getInteger("millrace.sim.bugs.seeds", 1_000);
 
     private static final String CORE = "io.millrace.partition.raft.RaftCore";
+    private static final String STATE = "io.millrace.partition.raft.RaftState";
+    private static final String ELECTION = "io.millrace.partition.raft.Election";
+    private static final String FOLLOWER = "io.millrace.partition.raft.FollowerReplication";
+    private static final String LEADER = "io.millrace.partition.raft.LeaderReplication";
+    private static final String SNAPSHOTS = "io.millrace.partition.raft.SnapshotReplication";
     private static final String MEMBER_LOG = "io.millrace.partition.raft.MemberLog";
     private static final String LEADERSHIP = "io.millrace.partition.raft.Leadership";
     private static final String PROGRESS = "io.millrace.partition.raft.Progress";
@@ -59,31 +66,29 @@ class MutatedCoreTest {
     static final List<Mutant> MUTANTS = List.of(
             Mutant.of(
                     "a member votes twice in a term",
-                    CORE,
-                    "&& (hardState.vote().isEmpty() || hardState.vote().get().equals(request.from()))",
+                    ELECTION,
+                    "&& (vote.isEmpty() || vote.get().equals(request.from()))",
                     ""),
             Mutant.of(
                     "a vote is not persisted",
-                    CORE,
-                    "persist(hardState.votingFor(request.from()));",
-                    "hardState = hardState.votingFor(request.from());"),
+                    STATE,
+                    "persist(hardState.votingFor(candidate));",
+                    "hardState = hardState.votingFor(candidate);"),
             Mutant.of(
                     "a candidate's vote for itself is not persisted",
-                    CORE,
+                    STATE,
                     "persist(hardState.inTerm(hardState.term() + 1).votingFor(self));",
                     "persist(hardState.inTerm(hardState.term() + 1));"),
             Mutant.of(
                     "a vote does not depend on the candidate's log",
-                    CORE,
-                    "&& request.lastPosition().isAtLeastAsUpToDateAs(log.last()); // §3.6.1",
-                    ";",
-                    "&& request.lastPosition().isAtLeastAsUpToDateAs(log.last())",
-                    ""),
+                    ELECTION,
+                    "candidateLast.isAtLeastAsUpToDateAs(log.last())",
+                    "true"),
             Mutant.of(
                     "votes of an earlier term are counted",
-                    CORE,
-                    "role == Role.CANDIDATE && response.term() == hardState.term() && response.granted()",
-                    "role == Role.CANDIDATE && response.granted()"),
+                    ELECTION,
+                    "&& response.term() == state.term() && response.granted()",
+                    "&& response.granted()"),
             Mutant.of("half of the voters are a majority", QUORUM, "count > of.size() / 2", "count >= of.size() / 2.0"),
             Mutant.of(
                     "entries count as committed that half of the voters have",
@@ -92,51 +97,49 @@ class MutatedCoreTest {
                     "values[values.length / 2]"),
             Mutant.of(
                     "an old term's entry is committed by counting",
-                    CORE,
-                    "reached > log.commitIndex() && log.terms().termAt(reached) == hardState.term()",
-                    "reached > log.commitIndex()"),
+                    LEADER,
+                    "&& log.terms().termAt(quorumIndex) == state.term()",
+                    ""),
             Mutant.of(
                     "entries of a deposed leader are appended",
-                    CORE,
-                    "if (request.term() < hardState.term()) {",
+                    FOLLOWER,
+                    "if (request.term() < state.term()) {",
                     "if (request.term() < 0) {"),
             Mutant.of(
                     "a follower acknowledges before its disk has the entries",
-                    CORE,
+                    FOLLOWER,
                     "request.entries().isEmpty() || log.durableIndex() >= request.lastIndex()",
                     "true",
-                    "hardState.term(), log.acknowledgedIndex()",
-                    "hardState.term(), log.verifiedIndex()"),
+                    "log.acknowledgedIndex()",
+                    "log.verifiedIndex()"),
             Mutant.of(
                     "a leader counts itself before its disk has the entries",
-                    CORE,
-                    "leadership.majorityMatch(log.durableIndex())",
-                    "leadership.majorityMatch(log.lastIndex())"),
+                    LEADER,
+                    "(log.durableIndex())",
+                    "(log.lastIndex())"),
             Mutant.of(
                     "a conflicting entry stays",
                     MEMBER_LOG,
-                    "                truncateFrom(entry.index(), out);\n",
-                    "                continue;\n"),
+                    "truncateFrom(entry.index(), out);",
+                    "continue;"),
             Mutant.of(
                     "a batch that is resent after a newer one cuts the newer one off",
                     MEMBER_LOG,
                     "if (terms.termAt(entry.index()) == entry.term()) {",
                     "if (entry.index() < entries.get(entries.size() - 1).index() - 1000) {",
-                    "index > verifiedIndex, \"the leader",
-                    "true, \"the leader"),
+                    "check(index > verifiedIndex,",
+                    "check(true,"),
             Mutant.of(
                     "a follower commits what its log has beyond the leader's message",
-                    CORE,
+                    FOLLOWER,
                     "Math.min(request.commitIndex(), log.verifiedIndex())",
                     "Math.min(request.commitIndex(), log.lastIndex())"),
             new Mutant(
                     "what agreed with an earlier leader counts as agreeing with this one",
                     List.of(
                             new Patch(
-                                    CORE,
-                                    "        votes.clear();\n        log.nothingVerified();\n",
-                                    "        votes.clear();\n"),
-                            new Patch(MEMBER_LOG, "index > verifiedIndex, \"the leader", "true, \"the leader"))),
+                                    STATE, "log.nothingVerified();", ""),
+                            new Patch(MEMBER_LOG, "check(index > verifiedIndex,", "check(true,"))),
             Mutant.of(
                     "a leader does not step down without a majority",
                     CORE,
@@ -144,7 +147,7 @@ class MutatedCoreTest {
                     "leadership.hasLostQuorum(nowMillis) && nowMillis < 0"),
             Mutant.of(
                     "a heartbeat is answered only when the disk has everything",
-                    CORE,
+                    FOLLOWER,
                     "request.entries().isEmpty() || log.durableIndex()",
                     "log.durableIndex()"),
             Mutant.of(
@@ -155,20 +158,21 @@ class MutatedCoreTest {
             Mutant.of(
                     "learners count for the quorum",
                     LEADERSHIP,
-                    "                membership.voters(), voter -> voter.equals(self)",
-                    "                others(membership).isEmpty() ? membership.voters() : withSelf(), voter -> voter.equals(self)",
-                    "    private long matchIndexOf(",
-                    "    private java.util.Set<NodeId> withSelf() { var all = others(membership); all.add(self); return all; }\n\n    private long matchIndexOf("),
+                    "membership.voters(), voter -> voter.equals(self)",
+                    "others(membership).isEmpty() ? membership.voters() : withSelf(), voter -> voter.equals(self)",
+                    "private long matchIndexOf(",
+                    "private java.util.Set<NodeId> withSelf() { var all = others(membership); all.add(self);"
+                            + " return all; } private long matchIndexOf("),
             Mutant.of(
                     "the log's cut does not reach the disk before it is reported",
                     LOG,
-                    "        writer.cutAtEnd();\n        writer.force();\n        if (promised)",
-                    "        writer.cutAtEnd();\n        if (promised)"),
+                    "writer.cutAtEnd(); writer.force(); if (promised)",
+                    "writer.cutAtEnd(); if (promised)"),
             Mutant.of(
                     "a full segment is not forced before the next one begins",
                     LOG,
-                    "        writer.cutAtEnd();\n        writer.force();\n        durableIndex = full",
-                    "        writer.cutAtEnd();\n        durableIndex = full"),
+                    "writer.cutAtEnd(); writer.force(); durableIndex = full",
+                    "writer.cutAtEnd(); durableIndex = full"),
             Mutant.of(
                             "truncating what was promised leaves no note of the intention",
                             LOG,
@@ -178,8 +182,8 @@ class MutatedCoreTest {
             Mutant.of(
                     "a new segment's name is not forced",
                     RECOVERY,
-                    "            file.force();\n            storage.syncDirectory();\n            return new SegmentWriter",
-                    "            file.force();\n            return new SegmentWriter"),
+                    "file.force(); storage.syncDirectory(); return new SegmentWriter",
+                    "file.force(); return new SegmentWriter"),
             Mutant.of(
                     "recovery trusts what it reads back after a failed fsync",
                     RECOVERY,
@@ -188,17 +192,16 @@ class MutatedCoreTest {
             Mutant.of(
                             "recovery leaves a torn tail behind the last good frame",
                             RECOVERY,
-                            "            writer.cutAtEnd();\n            changed = true;\n",
-                            "            changed = true;\n")
+                            "writer.cutAtEnd(); changed = true;",
+                            "changed = true;")
                     .lastFoundIn(541),
             new Mutant(
                     "a snapshot drops a committed tail: it takes the place of a log that has its position",
                     List.of(
                             new Patch(
-                                    CORE,
-                                    "if (log.agreesAt(request.snapshot().position())) {",
+                                    SNAPSHOTS, "if (log.agreesAt(position)) {",
                                     "if (request.offset() < 0) {"),
-                            new Patch(MEMBER_LOG, "!agreesAt(position), \"a log", "true, \"a log"))),
+                            new Patch(MEMBER_LOG, "check(!agreesAt(position),", "check(true,"))),
             new Mutant(
                     "a log is trimmed beyond what is committed",
                     List.of(
@@ -206,17 +209,17 @@ class MutatedCoreTest {
                                     MEMBER_LOG,
                                     "return Math.min(index, Math.min(commitIndex, durableIndex));",
                                     "return durableIndex;"),
-                            new Patch(MEMBER_LOG, "newStart.index() <= commitIndex, \"the log", "true, \"the log"))),
+                            new Patch(MEMBER_LOG, "check(newStart.index() <= commitIndex,", "check(true,"))),
             Mutant.of(
                     "a snapshot is acknowledged before it is on disk",
                     MEMBER_LOG,
-                    "        durableIndex = 0;\n        epoch++;",
-                    "        durableIndex = position.index();\n        epoch++;"),
+                    "durableIndex = 0; epoch++;",
+                    "durableIndex = position.index(); epoch++;"),
             Mutant.of(
                             "the old log's disk speaks for a snapshot",
                             MEMBER_LOG,
-                            "        durableIndex = 0;\n        epoch++;",
-                            "        durableIndex = Math.min(durableIndex, position.index());")
+                            "durableIndex = 0; epoch++;",
+                            "durableIndex = Math.min(durableIndex, position.index());")
                     .lastFoundIn(225),
             Mutant.of(
                             "what a snapshot says of the members is not heard",
@@ -227,45 +230,54 @@ class MutatedCoreTest {
             Mutant.of(
                     "a snapshot is made of all but the last entry before it",
                     FOLD,
-                    "                stateMachine.apply(entry);\n",
+                    "stateMachine.apply(entry);",
                     "if (entry.index() < position.index()) { stateMachine.apply(entry); }"),
             Mutant.of(
                     "a snapshot forgets the one before",
                     FOLD,
-                    "            configuration = start.configuration();\n",
+                    "configuration = start.configuration();",
                     ""),
             Mutant.of(
                     "segments go before the snapshot that stands for them is on disk",
                     LOG,
-                    "        SnapshotFile.write(storage, snapshot);\n        publish",
-                    "        publish"),
+                    "SnapshotFile.write(storage, snapshot); publish",
+                    "publish"),
             Mutant.of(
                             "recovery drops segments for a snapshot that can only be read",
                             RECOVERY,
-                            "            SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));\n",
+                            "SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));",
                             "")
                     .lastFoundIn(120),
             Mutant.of(
                     "nothing is sent to who needs what was trimmed",
                     LEADERSHIP,
-                    "            sendSnapshot(peer, progress, out);\n",
+                    "sendSnapshot(peer, progress, out);",
                     ""),
             Mutant.of(
                             "a piece of a snapshot that is lost is never sent again",
                             PROGRESS,
-                            "        snapshotUnanswered = nowMillis - lastHeardMillis > settings.electionTimeoutMillisMin();\n",
+                            "snapshotUnanswered = nowMillis - lastHeardMillis > settings.electionTimeoutMillisMin();",
                             "")
                     .lastFoundIn(154),
             Mutant.of(
                     "reads go to the files for what is not there yet",
                     CACHE,
-                    "        cache.keepFrom(index + 1);\n",
+                    "cache.keepFrom(index + 1);",
                     ""),
             Mutant.of(
                     "a cut leaves the offset counter where it was",
                     OFFSETS,
                     "marks.getLast().index() >= fromIndex",
                     "marks.getLast().index() > fromIndex"));
+
+    /** Reports all stale patches at once, without compiling or simulating anything. */
+    @Test
+    void everyPatchMatchesItsSource() {
+        assertSoftly(softly -> MUTANTS.forEach(mutant -> softly.assertThatCode(
+                        () -> MutatedSources.patchedSources(mutant.patches()))
+                .as(mutant.name())
+                .doesNotThrowAnyException()));
+    }
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("MUTANTS")

@@ -1,5 +1,8 @@
 package io.millrace.partition.sim;
 
+import java.util.stream.Collectors;
+import java.util.regex.Pattern;
+import java.util.regex.MatchResult;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -33,12 +36,22 @@ public final class MutatedSources extends ClassLoader {
     public record Patch(String className, String original, String replacement) {
         /** @throws IllegalStateException unless the original is there exactly once */
         String applyTo(String source) {
-            int at = source.indexOf(original);
-            if (at < 0 || source.indexOf(original, at + 1) >= 0) {
-                throw new IllegalStateException("'" + original + "' is not exactly once in " + className
-                        + ", which has changed since this bug was planted: plant it anew");
+            List<MatchResult> matches = tokensOf(original).matcher(source).results().toList();
+            if (matches.size() != 1) {
+                throw new IllegalStateException("'" + original + "' occurs " + matches.size() + " times in " + className
+                        + " instead of once; update the mutant to match the source");
             }
-            return source.substring(0, at) + replacement + source.substring(at + original.length());
+            MatchResult match = matches.get(0);
+            return source.substring(0, match.start()) + replacement + source.substring(match.end());
+        }
+
+        /** Returns a pattern for the code that ignores white space, so that reformatting does not break a patch. */
+        private static Pattern tokensOf(String code) {
+            return Pattern.compile(Pattern.compile("\\w+|\\S")
+                    .matcher(code)
+                    .results()
+                    .map(token -> Pattern.quote(token.group()))
+                    .collect(Collectors.joining("\\s*")));
         }
     }
 
@@ -51,6 +64,11 @@ public final class MutatedSources extends ClassLoader {
 
     /** @throws IllegalStateException if a patch does not fit or the result does not compile */
     public static MutatedSources with(List<Patch> patches) throws IOException {
+        return new MutatedSources(compile(patchedSources(patches)));
+    }
+
+    /** Returns the patched source of each affected class, by class name. */
+    public static Map<String, String> patchedSources(List<Patch> patches) throws IOException {
         Map<String, String> sources = new HashMap<>();
         for (Patch patch : patches) {
             String source = sources.get(patch.className());
@@ -59,7 +77,7 @@ public final class MutatedSources extends ClassLoader {
             }
             sources.put(patch.className(), patch.applyTo(source));
         }
-        return new MutatedSources(compile(sources));
+        return sources;
     }
 
     private static Path sourceOf(String className) {

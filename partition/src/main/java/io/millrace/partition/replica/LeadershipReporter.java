@@ -1,0 +1,42 @@
+package io.millrace.partition.replica;
+
+import akka.actor.typed.ActorRef;
+import java.util.Optional;
+
+/** The part of a replica that reports the current leader to its broker, and publishes the load of a serving leader. */
+final class LeadershipReporter {
+    private final ReplicaState state;
+    private final ActorRef<PartitionCommand> self;
+    private final ActorRef<LeaderObserved> observer;
+    private final LedPartitions ledPartitions;
+    private final LoadMeter load = new LoadMeter();
+
+    LeadershipReporter(
+            ReplicaState state,
+            ActorRef<PartitionCommand> self,
+            ActorRef<LeaderObserved> observer,
+            LedPartitions ledPartitions) {
+        this.state = state;
+        this.self = self;
+        this.observer = observer;
+        this.ledPartitions = ledPartitions;
+    }
+
+    LoadMeter load() {
+        return load;
+    }
+
+    void publishLoad() {
+        ledPartitions.leads(state.id(), load);
+    }
+
+    void withdrawLoad() {
+        ledPartitions.leadsNoMore(state.id());
+    }
+
+    /** Reports the current term and leader. The report carries this replica's address only while it is serving. */
+    void reportLeader() {
+        Optional<ActorRef<PartitionCommand>> address = state.isServing() ? Optional.of(self) : Optional.empty();
+        observer.tell(new LeaderObserved(state.id(), state.term(), state.leader(), address));
+    }
+}

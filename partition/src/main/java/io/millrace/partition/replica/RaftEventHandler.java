@@ -1,0 +1,206 @@
+package io.millrace.partition.replica;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.partition.log.OffsetReader;
+import io.millrace.partition.raft.Entry;
+import io.millrace.partition.raft.EntryType;
+import io.millrace.partition.raft.Snapshot;
+import io.millrace.partition.state.PartitionOffsets;
+import java.util.List;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a replica that applies the Raft member's events, in order, to the offsets, the producer state and the
+ * pending requests. It also decides when a leader starts and stops serving.
+ *
+ * <p>A leader serves only once the first entry of its term is committed. Until then it cannot know which of its
+ * predecessor's records are committed (§6.4 of the Raft dissertation).
+ */
+final class RaftEventHandler {
+
+    /** The result of reading from the log which offset follows the entry at {@code index}. */
+    record OffsetLookedUp(int logGeneration, long index, long nextOffset, @Nullable Throwable failure)
+            implements ReplicaMessage {}
+
+    /** The parts of the replica that follow the log and the role. */
+    record Listeners(
+            HistoryKeeper producerState,
+            Writes writes,
+            Reads reads,
+            RetentionEnforcer retention,
+            ReassignmentTracker reassignment,
+            LeadershipReporter leadership) {}
+
+    private final ActorContext<ReplicaMessage> actor;
+    private final ReplicaState state;
+    private final ActorRef<RaftCommand> raft;
+    private final RaftEventQueue queue;
+    private final OffsetReader offsetReader = OffsetReader.recordBatches();
+
+    private final HistoryKeeper producerState;
+    private final Writes writes;
+    private final Reads reads;
+    private final RetentionEnforcer retention;
+    private final ReassignmentTracker reassignment;
+    private final LeadershipReporter leadership;
+
+    RaftEventHandler(
+            ActorContext<ReplicaMessage> actor,
+            ReplicaState state,
+            ActorRef<RaftCommand> raft,
+            RaftEventQueue queue,
+            Listeners listeners) {
+        this.actor = actor;
+        this.state = state;
+        this.raft = raft;
+        this.queue = queue;
+        this.producerState = listeners.producerState();
+        this.writes = listeners.writes();
+        this.reads = listeners.reads();
+        this.retention = listeners.retention();
+        this.reassignment = listeners.reassignment();
+        this.leadership = listeners.leadership();
+    }
+
+    /** Applies one event from the queue. If it needs an offset lookup, this pauses the queue. */
+    void apply(RaftEvent event) {
+        if (event instanceof RaftEvent.Committed committed) {
+            onCommitted(committed);
+        } else if (event instanceof RaftEvent.Appended appended) {
+            onAppended(appended.entries());
+        } else if (event instanceof RaftEvent.ProposalAppended accepted) {
+            writes.appended(accepted);
+        } else if (event instanceof RaftEvent.ProposalRefused refused) {
+            onProposalRefused(refused);
+        } else if (event instanceof RaftEvent.RoleChanged change) {
+            onRoleChanged(change);
+        } else if (event instanceof RaftEvent.Truncated truncated) {
+            onTruncated(truncated.fromIndex());
+        } else if (event instanceof RaftEvent.Started started) {
+            onStarted(started);
+        } else if (event instanceof RaftEvent.SnapshotInstalled installed) {
+            onSnapshotInstalled(installed.snapshot());
+        } else if (event instanceof RaftEvent.ReadIndexAnswered read) {
+            reads.indexAnswered(read.readId(), read.outcome());
+        } else if (event instanceof RaftEvent.MembershipSettled committed) {
+            reassignment.onMembershipCommitted(committed.membership());
+        } else if (event instanceof RaftEvent.CaughtUp) {
+            writes.propose();
+        } else if (event instanceof RaftEvent.MembersInSync members) {
+            writes.membersInSync(members.voters());
+            leadership.load().membersBehind(members.behind());
+        }
+    }
+
+    /** Continues the work that waits for the producer state to be loaded. */
+    void onProducerStateAdvanced() {
+        retention.truncateIfCommitted();
+        serveIfReady();
+    }
+
+    // ------------------------------------------------------------------------------------------------------------- log
+
+    private void onStarted(RaftEvent.Started started) {
+        state.setLog(started.log());
+        leadership.load().of(started.log());
+        state.setOffsets(new PartitionOffsets(
+                started.lastIndex(), started.nextOffset(), started.log().startOffset()));
+        producerState.started(started);
+        ReplicaSpec spec = state.spec();
+        boolean isNew = started.lastIndex() == 0;
+        if (isNew && spec.isFounder() && spec.founders().get(0) == spec.id().brokerId()) {
+            // The preferred leader of a new partition does not wait for an election timeout.
+            raft.tell(RaftCommand.Campaign.INSTANCE);
+        }
+    }
+
+    private void onAppended(List<Entry> entries) {
+        PartitionOffsets offsets = state.offsets();
+        for (Entry entry : entries) {
+            long before = offsets.logEndOffset();
+            offsets.appended(
+                    entry.index(),
+                    entry.type() == EntryType.DATA ? offsetReader.nextOffset(entry.payload(), before) : before);
+            retention.onAppended(entry);
+        }
+        producerState.appended(entries);
+        if (!entries.isEmpty() && entries.get(entries.size() - 1).term() != state.term()) {
+            // Another leader wrote these entries, and the role change is about to arrive. Until then, this replica must
+            // not base a response on entries that are not committed.
+            state.stopServing();
+        }
+    }
+
+    private void onTruncated(long fromIndex) {
+        retention.onSuffixTruncated(fromIndex);
+        producerState.truncated(fromIndex);
+        if (!state.offsets().truncated(fromIndex)) {
+            lookUpOffsetAfter(fromIndex - 1);
+        }
+    }
+
+    private void onSnapshotInstalled(Snapshot snapshot) {
+        long index = snapshot.position().index();
+        state.setOffsets(new PartitionOffsets(index, snapshot.nextOffset(), snapshot.nextOffset()));
+        state.offsets().committed(index);
+        producerState.installed(snapshot);
+        retention.onLogReplaced();
+        reads.committed();
+    }
+
+    private void onCommitted(RaftEvent.Committed committed) {
+        OptionalLong highWatermark = state.offsets().committed(committed.index());
+        if (highWatermark.isEmpty()) {
+            queue.putBack(committed);
+            lookUpOffsetAfter(committed.index());
+            return;
+        }
+        producerState.committed(committed.index());
+        writes.committed(committed.index());
+        retention.truncateIfCommitted();
+        serveIfReady();
+        writes.propose();
+        reads.committed();
+        reassignment.reportIfComplete();
+    }
+
+    private void lookUpOffsetAfter(long index) {
+        queue.pause();
+        int generation = queue.logGeneration();
+        actor.pipeToSelf(
+                state.log().nextOffsetAt(index),
+                (offset, failure) -> new OffsetLookedUp(generation, index, offset == null ? 0 : offset, failure));
+    }
+
+    // ------------------------------------------------------------------------------------------------------------ role
+
+    private void onRoleChanged(RaftEvent.RoleChanged change) {
+        state.changeRole(change);
+        reassignment.onRoleChanged();
+        leadership.withdrawLoad();
+        producerState.abandonProposed();
+        writes.roleChanged();
+        reads.servesNoMore();
+        leadership.reportLeader();
+    }
+
+    private void onProposalRefused(RaftEvent.ProposalRefused refused) {
+        if (refused.term() == state.term()) {
+            // The member has lost its leadership, and the role change is about to arrive. Until then, a retry must not
+            // be acknowledged as a duplicate of the refused records.
+            state.stopServing();
+        }
+        writes.refused(refused);
+    }
+
+    private void serveIfReady() {
+        if (!state.isServing() && state.isEstablishedLeader() && producerState.isComplete()) {
+            state.startServing();
+            writes.serves(state.offsets().logEndOffset());
+            leadership.publishLoad();
+            leadership.reportLeader();
+        }
+    }
+}

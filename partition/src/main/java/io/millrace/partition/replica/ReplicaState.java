@@ -1,0 +1,179 @@
+package io.millrace.partition.replica;
+
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.Role;
+import io.millrace.partition.state.PartitionOffsets;
+import java.util.OptionalInt;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a partition replica knows about itself: its settings, its log and offsets, its role, and whether it has stopped.
+ *
+ * <p>The role and the term follow the Raft member's events, so they can lag behind the member. A leader is
+ * <em>serving</em> once it may take requests. Only the replica's actor uses this object.
+ */
+final class ReplicaState implements Reads.Replica, Writes.Replica {
+    private final ActorRef<RaftCommand> raft;
+    private final BooleanSupplier isLookingUpOffset;
+    private ReplicaSpec spec;
+
+    // Both are null until the log is open.
+    private @Nullable ReplicaLog log;
+    private @Nullable PartitionOffsets offsets;
+
+    private Role role = Role.FOLLOWER;
+    private long term;
+    private OptionalInt leader = OptionalInt.empty();
+    /** On a leader, the index of the first entry of its term. */
+    private long termStartIndex;
+
+    private boolean serving;
+
+    /** Why the replica has stopped, or null while it runs. */
+    private @Nullable String problem;
+    /** Whether a full disk is the only reason. */
+    private boolean outOfSpace;
+
+    ReplicaState(ReplicaSpec spec, ActorRef<RaftCommand> raft, BooleanSupplier isLookingUpOffset) {
+        this.spec = spec;
+        this.raft = raft;
+        this.isLookingUpOffset = isLookingUpOffset;
+    }
+
+    // -------------------------------------------------------------------------------------------------------- settings
+
+    ReplicaId id() {
+        return spec.id();
+    }
+
+    ReplicaSpec spec() {
+        return spec;
+    }
+
+    void setSpec(ReplicaSpec changed) {
+        spec = changed;
+    }
+
+    @Override
+    public int minInSync() {
+        return spec.minInSync();
+    }
+
+    // ------------------------------------------------------------------------------------------------------------- log
+
+    void setLog(ReplicaLog opened) {
+        log = opened;
+    }
+
+    void setOffsets(PartitionOffsets known) {
+        offsets = known;
+    }
+
+    /** Returns whether the log is open and its offsets are known. */
+    @Override
+    public boolean isOpen() {
+        return log != null && !isLookingUpOffset.getAsBoolean();
+    }
+
+    @Override
+    public ReplicaLog log() {
+        return requireOpen(log);
+    }
+
+    @Override
+    public PartitionOffsets offsets() {
+        return requireOpen(offsets);
+    }
+
+    private static <T> T requireOpen(@Nullable T value) {
+        if (value == null) {
+            throw new IllegalStateException("the log is not open");
+        }
+        return value;
+    }
+
+    @Override
+    public boolean isLogBehind() {
+        return log().isBehind();
+    }
+
+    @Override
+    public void damaged(String damage) {
+        raft.tell(new RaftCommand.Damaged(damage));
+    }
+
+    @Override
+    public void askReadIndex(long readId) {
+        raft.tell(new RaftCommand.ReadIndex(readId));
+    }
+
+    // ------------------------------------------------------------------------------------------------------------ role
+
+    void changeRole(RaftEvent.RoleChanged change) {
+        role = change.role();
+        term = change.term();
+        leader = change.leader();
+        termStartIndex = change.lastIndex();
+        serving = false;
+    }
+
+    boolean isLeader() {
+        return role == Role.LEADER;
+    }
+
+    /** Returns whether this replica leads and has committed an entry of its term, and so knows the commit index. */
+    boolean isEstablishedLeader() {
+        return isLeader() && offsets != null && offsets.commitIndex() >= termStartIndex;
+    }
+
+    @Override
+    public long term() {
+        return term;
+    }
+
+    @Override
+    public OptionalInt leader() {
+        return leader;
+    }
+
+    @Override
+    public boolean isServing() {
+        return serving;
+    }
+
+    void startServing() {
+        serving = true;
+    }
+
+    void stopServing() {
+        serving = false;
+    }
+
+    // -------------------------------------------------------------------------------------------------------- stopping
+
+    void stop(String reason) {
+        problem = reason;
+        role = Role.FOLLOWER;
+        leader = OptionalInt.empty();
+        serving = false;
+    }
+
+    boolean isStopped() {
+        return problem != null;
+    }
+
+    @Override
+    public @Nullable String problem() {
+        return problem;
+    }
+
+    void setOutOfSpace(boolean isOutOfSpace) {
+        outOfSpace = isOutOfSpace;
+    }
+
+    @Override
+    public boolean isOutOfSpace() {
+        return outOfSpace;
+    }
+}
