@@ -194,7 +194,7 @@ class MutatedCoreTest {
                             RECOVERY,
                             "writer.cutAtEnd(); changed = true;",
                             "changed = true;")
-                    .lastFoundIn(541),
+                    .lastFoundIn(160),
             new Mutant(
                     "a snapshot drops a committed tail: it takes the place of a log that has its position",
                     List.of(
@@ -226,7 +226,7 @@ class MutatedCoreTest {
                             MEMBER_LOG,
                             "configurations.restartAt(snapshot.configuration());",
                             "")
-                    .lastFoundIn(205),
+                    .lastFoundIn(174),
             Mutant.of(
                     "a snapshot is made of all but the last entry before it",
                     FOLD,
@@ -247,7 +247,7 @@ class MutatedCoreTest {
                             RECOVERY,
                             "SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));",
                             "")
-                    .lastFoundIn(120),
+                    .lastFoundIn(192),
             Mutant.of(
                     "nothing is sent to who needs what was trimmed",
                     LEADERSHIP,
@@ -258,7 +258,7 @@ class MutatedCoreTest {
                             PROGRESS,
                             "snapshotUnanswered = nowMillis - lastHeardMillis > settings.electionTimeoutMillisMin();",
                             "")
-                    .lastFoundIn(154),
+                    .lastFoundIn(57),
             Mutant.of(
                     "reads go to the files for what is not there yet",
                     CACHE,
