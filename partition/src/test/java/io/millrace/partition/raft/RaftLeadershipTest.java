@@ -268,96 +268,6 @@ class RaftLeadershipTest {
     }
 
     @Nested
-    @DisplayName("new entries, as long as nothing else is on its way")
-    class Spared {
-        private final CoreOnBench bench = quiet(SETTINGS.withSparing(Sparing.ON));
-
-        private List<NodeId> askedForNew() {
-            Output output = bench.propose(1);
-            bench.allDurable();
-            output.replicate().forEach(asked -> bench.sent(asked, asked.lastIndex(), 1));
-            return receivers(output);
-        }
-
-        @Test
-        void goToWhoHelpedToCommitTheLastAndToTheOthersWithTheNews() {
-            assertThat(askedForNew()).containsExactly(node(2));
-            assertThat(askedForNew()).as("the first is not committed yet").containsExactly(node(2), node(3));
-            bench.receiveAccepted(3, 4);
-            bench.receiveAccepted(2, 4);
-            assertThat(bench.core.commitIndex()).isEqualTo(4);
-
-            assertThat(askedForNew()).containsExactly(node(3));
-            bench.receiveAccepted(3, 5);
-            assertThat(askedForNew()).containsExactly(node(3));
-            bench.receiveAccepted(3, 6);
-            Output news = bench.elapse(10);
-            assertThat(news.replicate()).singleElement().satisfies(asked -> {
-                assertThat(asked.to()).isEqualTo(node(2));
-                assertThat(asked.firstIndex()).isEqualTo(5);
-                assertThat(asked.lastIndex()).isEqualTo(6);
-            });
-        }
-
-        @Test
-        void goToAllIfItIsNotKnownThatEnoughAreWell() {
-            bench.sleep(101);
-            assertThat(askedForNew()).containsExactly(node(2), node(3));
-        }
-
-        /** It could not do its part. */
-        @Test
-        void goToAllWhileTheLeadersOwnDiskIsTheSlowestOne() {
-            bench.propose(1).replicate().forEach(asked -> bench.sent(asked, asked.lastIndex(), 1));
-            bench.elapse(10).replicate().forEach(asked -> bench.sent(asked, asked.lastIndex(), 1));
-            bench.receiveAccepted(2, 3);
-            bench.receiveAccepted(3, 3);
-            assertThat(bench.core.commitIndex()).isEqualTo(3);
-            bench.allDurable();
-            assertThat(askedForNew()).containsExactly(node(2), node(3));
-        }
-
-        @Test
-        void areNotSparedForLongIfNobodyAnswers() {
-            assertThat(askedForNew()).containsExactly(node(2));
-            assertThat(receivers(bench.elapse(10))).containsExactly(node(3));
-        }
-    }
-
-    @Nested
-    @DisplayName("a follower that is spared briefly")
-    class SparedBriefly {
-        private final CoreOnBench bench = quiet(SETTINGS.withSparing(Sparing.BRIEFLY));
-
-        private List<NodeId> sentAfter(Output output) {
-            output.replicate().forEach(asked -> bench.sent(asked, asked.lastIndex(), 1));
-            return receivers(output);
-        }
-
-        @Test
-        void standsInForASlowFollowerWhenTheLeaderHasWritten() {
-            assertThat(sentAfter(bench.propose(1))).containsExactly(node(2));
-            assertThat(sentAfter(bench.allDurable())).containsExactly(node(3));
-            assertThat(bench.core.commitIndex()).isEqualTo(2);
-            bench.receiveAccepted(3, 3);
-            assertThat(bench.core.commitIndex()).isEqualTo(3);
-            bench.receiveAccepted(2, 3);
-            assertThat(sentAfter(bench.propose(1))).as("it was the quicker one").containsExactly(node(3));
-        }
-
-        @Test
-        void standsInForASlowLeaderWhenTheOtherHasWritten() {
-            assertThat(sentAfter(bench.propose(1))).containsExactly(node(2));
-            assertThat(sentAfter(bench.receiveAccepted(2, 2)))
-                    .as("an old answer")
-                    .isEmpty();
-            assertThat(sentAfter(bench.receiveAccepted(2, 3))).containsExactly(node(3));
-            bench.receiveAccepted(3, 3);
-            assertThat(bench.core.commitIndex()).isEqualTo(3);
-        }
-    }
-
-    @Nested
     @DisplayName("heartbeats, and news of the commit index")
     class Heartbeats {
         @Test
@@ -439,11 +349,7 @@ class RaftLeadershipTest {
 
     /** A leader whose no-op everybody has, knows to be committed, and acknowledged just now. */
     private static CoreOnBench quiet() {
-        return quiet(SETTINGS);
-    }
-
-    private static CoreOnBench quiet(RaftSettings settings) {
-        CoreOnBench bench = leader(3, settings, 1);
+        CoreOnBench bench = leader(3, SETTINGS, 1);
         bench.sent(firstRead(2), 2, 0);
         bench.sent(firstRead(3, 2), 2, 0);
         bench.allDurable();
@@ -453,9 +359,5 @@ class RaftLeadershipTest {
         bench.receiveAccepted(2, 2);
         bench.receiveAccepted(3, 2);
         return bench;
-    }
-
-    private static List<NodeId> receivers(Output output) {
-        return output.replicate().stream().map(Output.Replicate::to).toList();
     }
 }
