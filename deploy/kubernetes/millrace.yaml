@@ -1,7 +1,8 @@
-# Three brokers. UNTESTED: there was no cluster to run it in.
+# A three-broker cluster. UNTESTED: this manifest has not been run on a Kubernetes cluster.
 #
-# A pod's number, plus one, is its broker's; its name in the headless service is its address, and the service's name finds all of them. More brokers:
-# replicas: 4 and so on; leave metadata-voters unchanged. Each wants a node of its own.
+# Each broker's id is its pod ordinal plus one, and its address is the pod's name in the headless service. Brokers
+# discover each other through that service's DNS name. To add brokers, increase `replicas` and leave metadata-voters
+# unchanged. Each broker needs its own node.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,7 +10,7 @@ metadata:
   labels: {app: millrace}
 spec:
   clusterIP: None
-  # Brokers must find each other before they are ready: together they found the cluster.
+  # Brokers must discover each other before they are ready, in order to bootstrap the cluster.
   publishNotReadyAddresses: true
   selector: {app: millrace}
   ports:
@@ -17,7 +18,7 @@ spec:
     - {name: http, port: 9192}
     - {name: cluster, port: 2551}
 ---
-# For clients: any broker takes any request, and tells where the others are.
+# The bootstrap address for clients. Any broker accepts any request and returns the addresses of the others.
 apiVersion: v1
 kind: Service
 metadata:
@@ -28,7 +29,7 @@ spec:
   ports:
     - {name: client, port: 9092}
 ---
-# One broker at a time may be down: a partition of three replicas goes on with two.
+# Only one broker may be down at a time: a partition with three replicas needs two of them.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -45,9 +46,10 @@ metadata:
 spec:
   serviceName: millrace
   replicas: 3
-  # A broker that is ready may lack a lot yet: delete the next pod when 'millrace cluster status' says OK.
+  # A ready broker may still be catching up. To update, delete one pod at a time and wait until `millrace cluster
+  # status` reports OK.
   updateStrategy: {type: OnDelete}
-  # A cluster is founded by a majority: the first must not wait for itself to be ready.
+  # Bootstrapping needs a majority of the brokers, so the first pod cannot become ready alone.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: millrace}
@@ -59,10 +61,10 @@ spec:
         prometheus.io/port: "9192"
         prometheus.io/path: /metrics
     spec:
-      # Kubernetes would put variables named after its services into each container, such as MILLRACE_CLIENTS_PORT, and a broker does not
-      # start with MILLRACE_ variables that it does not know.
+      # Service links would add variables such as MILLRACE_CLIENTS_PORT to the container, and a broker refuses to start
+      # with unknown MILLRACE_ variables.
       enableServiceLinks: false
-      # More than millrace.shutdown-timeout.
+      # Must exceed millrace.shutdown-timeout.
       terminationGracePeriodSeconds: 60
       securityContext: {runAsUser: 10001, fsGroup: 10001, runAsNonRoot: true}
       affinity:
@@ -75,7 +77,7 @@ spec:
         - name: broker
           image: millrace:latest
           imagePullPolicy: IfNotPresent
-          # $(POD_NAME) is filled in by Kubernetes, ${...} by the shell.
+          # Kubernetes expands $(POD_NAME), and the shell expands ${...}.
           command:
             - sh
             - -c
@@ -90,18 +92,18 @@ spec:
             - {name: MILLRACE_CLUSTER_HOST, value: "$(POD_NAME).millrace"}
             - {name: MILLRACE_CLUSTER_BIND_HOST, value: "0.0.0.0"}
             - {name: MILLRACE_CLIENT_HOST, value: "0.0.0.0"}
-            # Applications may run in other namespaces.
+            # Includes the namespace, because applications may run in other namespaces.
             - {name: MILLRACE_CLIENT_ADVERTISED_HOST, value: "$(POD_NAME).millrace.$(POD_NAMESPACE).svc"}
             - {name: MILLRACE_HTTP_HOST, value: "0.0.0.0"}
             - {name: MILLRACE_HTTP_ADVERTISED_HOST, value: "$(POD_NAME).millrace"}
-            # Every pod of the Kubernetes cluster can reach the port.
+            # The HTTP API has no authentication, and every pod in the Kubernetes cluster can reach it.
             - {name: MILLRACE_HTTP_ALLOW_CHANGES, value: "off"}
             - {name: MILLRACE_JAVA_OPTS, value: "-Xmx1g"}
           ports:
             - {name: client, containerPort: 9092}
             - {name: http, containerPort: 9192}
             - {name: cluster, containerPort: 2551}
-          # Recovery reads logs, and may take long: it is not ready then, but alive.
+          # Log recovery can take a long time. During recovery the broker is alive but not ready.
           startupProbe:
             httpGet: {path: /alive, port: http}
             periodSeconds: 2

@@ -1,8 +1,8 @@
-<!-- The broker's log: one line a change of state, none a message. `millrace.log-file` adds a file. -->
+<!-- The broker logs state changes, not individual messages. The setting millrace.log-file adds a file appender. -->
 <configuration>
-  <!-- logback's own start-up report only if something is wrong with this file. -->
+  <!-- Suppresses logback's own status messages at startup. -->
   <statusListener class="ch.qos.logback.core.status.NopStatusListener"/>
-  <!-- Until the settings are read. -->
+  <!-- A placeholder until the broker id has been read from the settings. -->
   <property scope="context" name="broker" value="?"/>
   <appender name="CONSOLE" class="ch.qos.logback.core.ConsoleAppender">
     <encoder>
@@ -12,7 +12,7 @@
   <root level="INFO">
     <appender-ref ref="CONSOLE"/>
   </root>
-  <!-- "Marking node(s) as UNREACHABLE", and reachable again: BrokerReachability says so in our words. -->
+  <!-- Drops Akka's messages about unreachable and reachable nodes. Millrace logs these changes itself. -->
   <turboFilter class="ch.qos.logback.classic.turbo.MarkerFilter">
     <Marker>akkaUnreachable</Marker>
     <OnMatch>DENY</OnMatch>
@@ -21,17 +21,17 @@
     <Marker>akkaReachable</Marker>
     <OnMatch>DENY</OnMatch>
   </turboFilter>
-  <!-- Millrace says in its own words what an operator needs to know of these. -->
+  <!-- Millrace itself logs the Akka events that matter to an operator. -->
   <logger name="akka" level="WARN"/>
-  <!-- Each lost connection to a broker that is down, twice a second; BrokerReachability says it once. -->
+  <!-- These warn twice a second about each failed connection to a broker that is down. Millrace logs that once. -->
   <logger name="akka.stream.Materializer" level="ERROR"/>
   <logger name="akka.remote.artery" level="ERROR"/>
-  <!-- Each message to a replica on a broker that is down, once its buffer has filled: Raft sends again what matters. -->
+  <!-- Warns about each message dropped for a broker that is down. Raft retransmits what is needed. -->
   <logger name="akka.cluster.sharding" level="ERROR"/>
-  <!-- Brokers that stop together: the last one cannot be told that its leaving was seen, and waits for that in vain. -->
+  <!-- When brokers stop together, the last one warns of a timeout because no peer remains to confirm its exit. -->
   <logger name="akka.actor.CoordinatedShutdown" level="ERROR"/>
   <!-- Logs accept errors in a tight loop when file descriptors run out. FILE_DESCRIPTORS_LOW reports that once. -->
   <logger name="akka.io.TcpListener" level="OFF"/>
-  <!-- Warns of every start that LevelDB is a local journal: here each broker's is its own, by design. -->
+  <!-- Warns at every start that the journal is local. Each broker has its own journal by design. -->
   <logger name="akka.persistence" level="ERROR"/>
 </configuration>

@@ -1,14 +1,15 @@
 openapi: 3.1.0
 info:
-  title: Millrace, HTTP management
+  title: Millrace HTTP management API
   version: "1"
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    Every broker answers these, on its HTTP port (millrace.http, 9192 by default, bound to loopback unless told otherwise). Nobody has
-    to say who he is: whoever can connect may look, and, unless millrace.http.allow-changes is off, change. Records are written and
-    read over gRPC.
+    Every broker serves this API on its HTTP port (millrace.http; by default port 9192 on the loopback address). There
+    is no authentication. Anyone who can connect can read everything and, unless millrace.http.read-only is on, make
+    changes. Records are produced and fetched over gRPC.
 
-    Later versions may add fields, and describe them here; a client ignores those that it does not know. HEAD is answered wherever GET is.
+    Later versions may add fields, and clients must ignore fields that they do not know. Every GET endpoint also
+    supports HEAD.
 
     JSON conventions, shared by GET, POST and the --json output of the CLI:
     - A document is an object. Field names are lowerCamelCase. A unit is a suffix: Millis, Bytes.
@@ -18,30 +19,33 @@ info:
     - A leader or an offset that is not known is null.
     - The values of settings and of error data are strings. Keys of maps are setting names or broker ids.
 
-    A change is a POST whose body is JSON and says so (Content-Type: application/json); one that a web page sends (with an Origin) is
-    refused. All of this is HTTP/1.1; a client that asks for an upgrade to HTTP/2 is answered without.
+    Changes are POST requests with a JSON body and Content-Type: application/json. Requests from web pages (those with
+    an Origin header) are rejected. The API uses HTTP/1.1 and ignores requests to upgrade to HTTP/2.
 servers:
   - url: http://localhost:9192
 tags:
-  - {name: probes, description: What orchestrators and monitors ask again and again}
-  - {name: cluster, description: "Brokers, topics, groups, as this broker knows them"}
-  - {name: process, description: This broker's process}
-  - {name: changes, description: "Calls of the gRPC API (AdminService, GroupService) as JSON: the same messages, checks and errors"}
+  - {name: probes, description: Probes and metrics for orchestrators and monitoring systems}
+  - {name: cluster, description: "Brokers, topics and groups, as known to this broker"}
+  - {name: process, description: The state of this broker's process}
+  - name: changes
+    description: "AdminService and GroupService calls as JSON, with the same messages, validation and errors as gRPC"
 paths:
   /alive:
     get:
       tags: [probes]
       operationId: alive
-      summary: Whether the process answers
-      description: For a liveness probe. It says nothing about the cluster, on purpose.
+      summary: Check that the process is running
+      description: For liveness probes. The result deliberately does not depend on the state of the cluster.
       responses:
         "200": {$ref: "#/components/responses/Alive"}
   /ready:
     get:
       tags: [probes]
       operationId: ready
-      summary: Whether this broker serves clients
-      description: For a readiness probe. 503 while it starts, while it does not know the cluster, and from the beginning of an orderly stop.
+      summary: Check that this broker is ready to serve clients
+      description: >-
+        For readiness probes. Returns 503 during startup, while the broker has no cluster metadata, and from the start
+        of a graceful shutdown.
       responses:
         "200": {$ref: "#/components/responses/Ready"}
         "503": {$ref: "#/components/responses/Ready"}
@@ -49,8 +53,8 @@ paths:
     get:
       tags: [probes]
       operationId: metrics
-      summary: Metrics in Prometheus' text format 0.0.4
-      description: docs/metrics.md lists them.
+      summary: Get metrics in the Prometheus text format 0.0.4
+      description: See docs/metrics.md for the list of metrics.
       responses:
         "200":
           description: All metrics
@@ -61,22 +65,23 @@ paths:
     get:
       tags: [probes]
       operationId: health
-      summary: What is wrong, by name, and what to do then
-      description: |
-        What this broker knows at first hand: its disk, its replicas, the followers of the partitions that it leads, the brokers that it
-        cannot reach, and partitions without a leader. For people and alarms; not for a liveness probe, since a restart mends none of it.
+      summary: List this broker's health problems, with advice for each
+      description: >-
+        Reports what this broker observes directly: its disk, its replicas, the followers of the partitions that it
+        leads, unreachable brokers, and partitions without a leader. Use it for operators and alerts. Do not use it as a
+        liveness probe, because a restart does not fix these problems.
       responses:
         "200":
-          description: Nothing is wrong (OK), or everything is served all the same (WARNING)
+          description: There are no problems (OK), or all requests are still served (WARNING)
           content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
         "503":
-          description: Something is not served (CRITICAL)
+          description: Some requests are not served (CRITICAL)
           content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}
   /api/v1/brokers:
     get:
       tags: [cluster]
       operationId: brokers
-      summary: The brokers of the cluster, and which of them this one can reach
+      summary: List the brokers and whether this broker can reach them
       responses:
         "200":
           description: The brokers
@@ -86,7 +91,7 @@ paths:
     get:
       tags: [cluster]
       operationId: voters
-      summary: The metadata voters and any change in progress (AdminService.ListVoters)
+      summary: List the metadata voters and any change in progress (AdminService.ListVoters)
       responses:
         "200":
           description: The voters
@@ -96,7 +101,7 @@ paths:
     get:
       tags: [cluster]
       operationId: controller
-      summary: Where the controller runs, which replicas are being moved, and what it decided last
+      summary: Get the controller's location, the reassignments in progress and its recent decisions
       responses:
         "200":
           description: The controller
@@ -106,8 +111,9 @@ paths:
     get:
       tags: [cluster]
       operationId: metadata
-      summary: The Raft group of the cluster's metadata as each of its replicas sees it, asked of them now
-      description: A replica that does not answer within two seconds is null. Brokers that are no metadata voters are learners.
+      summary: Get the current state of the metadata Raft group from each of its replicas
+      description: >-
+        A replica that does not respond within two seconds is null. Brokers that are not metadata voters are learners.
       responses:
         "200":
           description: The group
@@ -117,7 +123,7 @@ paths:
     get:
       tags: [process]
       operationId: disk
-      summary: Room on the disk of this broker's data directory
+      summary: Get the free space on the disk of this broker's data directory
       responses:
         "200":
           description: The disk
@@ -126,7 +132,7 @@ paths:
     get:
       tags: [cluster]
       operationId: topics
-      summary: All topics, the cluster's own ones included
+      summary: List all topics, including internal topics
       responses:
         "200":
           description: The topics
@@ -136,7 +142,7 @@ paths:
     get:
       tags: [cluster]
       operationId: topic
-      summary: One topic
+      summary: Get a topic
       parameters: [{$ref: "#/components/parameters/topic"}]
       responses:
         "200":
@@ -148,11 +154,11 @@ paths:
     get:
       tags: [cluster]
       operationId: topicDisk
-      summary: What a topic takes on the brokers' disks, asked of its replicas now
+      summary: Get a topic's current disk usage from its replicas
       parameters: [{$ref: "#/components/parameters/topic"}]
       responses:
         "200":
-          description: Bytes of its logs, without indexes and what is preallocated
+          description: The size of the topic's logs in bytes, excluding indexes and preallocated space
           content: {application/json: {schema: {$ref: "#/components/schemas/TopicDisk"}}}
         "404": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Error"}
@@ -160,8 +166,8 @@ paths:
     get:
       tags: [cluster]
       operationId: partition
-      summary: A partition as each of its replicas sees it, asked of them now
-      description: A replica that does not answer within two seconds is null.
+      summary: Get the current state of a partition from each of its replicas
+      description: A replica that does not respond within two seconds is null.
       parameters:
         - {$ref: "#/components/parameters/topic"}
         - {name: partition, in: path, required: true, schema: {type: integer, minimum: 0}}
@@ -176,7 +182,7 @@ paths:
     get:
       tags: [cluster]
       operationId: groups
-      summary: All consumer groups
+      summary: List all consumer groups
       responses:
         "200":
           description: The groups
@@ -186,7 +192,7 @@ paths:
     get:
       tags: [cluster]
       operationId: group
-      summary: One consumer group with its members, offsets and lag
+      summary: Get a consumer group with its members, offsets and lag
       parameters: [{name: group, in: path, required: true, schema: {type: string}}]
       responses:
         "200":
@@ -198,10 +204,10 @@ paths:
     get:
       tags: [process]
       operationId: configuration
-      summary: Every setting of this broker, and who said so
-      description: |
-        All of millrace's settings, and of Akka's those that somebody has set. None of millrace's is secret; of a library's, what is named
-        like a password is not shown.
+      summary: List this broker's settings and the source of each value
+      description: >-
+        Lists all Millrace settings, and the Akka settings that were set explicitly. No Millrace setting is secret. The
+        values of library settings whose names suggest a password are hidden.
       responses:
         "200":
           description: The settings
@@ -210,7 +216,7 @@ paths:
     get:
       tags: [process]
       operationId: loggers
-      summary: The loggers that have a level of their own
+      summary: List the loggers that have an explicit level
       responses:
         "200":
           description: The loggers
@@ -219,13 +225,13 @@ paths:
     post:
       tags: [process]
       operationId: changeLogger
-      summary: Change what is logged, until the process ends
+      summary: Change a logger's level until the process exits
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/LoggerChange"}}}
       responses:
         "200":
-          description: The loggers afterwards
+          description: The loggers after the change
           content: {application/json: {schema: {$ref: "#/components/schemas/Loggers"}}}
         "400": {$ref: "#/components/responses/Error"}
         "403": {$ref: "#/components/responses/Error"}
@@ -236,11 +242,11 @@ paths:
     get:
       tags: [process]
       operationId: threads
-      summary: All threads with their stacks and locks
-      description: Holds the process for some milliseconds.
+      summary: Get a thread dump with stacks and locks
+      description: Pauses the process for a few milliseconds.
       responses:
         "200":
-          description: Text, much as jstack prints it
+          description: A thread dump in a format similar to jstack's
           content:
             text/plain:
               schema: {type: string}
@@ -248,7 +254,7 @@ paths:
     get:
       tags: [process]
       operationId: openapi
-      summary: This description
+      summary: Get this OpenAPI document
       responses:
         "200":
           description: OpenAPI 3.1
@@ -260,7 +266,7 @@ paths:
       tags: [changes]
       operationId: createTopic
       summary: Create a topic (AdminService.CreateTopic)
-      description: Answers when its partitions have leaders, or after leaderWaitMillis, or 30 seconds.
+      description: Responds when all partitions have leaders, or after leaderWaitMillis or 30 seconds.
       requestBody:
         required: true
         content:
@@ -271,8 +277,16 @@ paths:
               additionalProperties: false
               properties:
                 name: {type: string}
-                partitions: {type: integer, minimum: 0, description: "At least 1; 0, or absent: as many as the assignment has"}
-                replicationFactor: {type: integer, minimum: 0, description: "0, or absent: as the assignment has it; without one, 3, or as many as there are brokers"}
+                partitions:
+                  type: integer
+                  minimum: 0
+                  description: "At least 1. If 0 or absent, taken from the assignment"
+                replicationFactor:
+                  type: integer
+                  minimum: 0
+                  description: >-
+                    If 0 or absent, taken from the assignment or, without one, 3 or the number of brokers, whichever is
+                    lower
                 settings: {$ref: "#/components/schemas/Settings"}
                 assignment: {$ref: "#/components/schemas/Assignment"}
                 leaderWaitMillis: {$ref: "#/components/schemas/LeaderWait"}
@@ -293,8 +307,8 @@ paths:
     post:
       tags: [changes]
       operationId: alterTopic
-      summary: Change a topic while it is in use (AdminService.AlterTopic)
-      description: Settings that are not named stay as they are.
+      summary: Change a topic's settings or add partitions (AdminService.AlterTopic)
+      description: Settings that are not listed keep their values.
       requestBody:
         required: true
         content:
@@ -305,10 +319,18 @@ paths:
               additionalProperties: false
               properties:
                 name: {type: string}
-                settings: {$ref: "#/components/schemas/Settings", description: To be as given here}
-                resetSettings: {type: array, items: {type: string}, description: To be the default again}
-                partitions: {type: integer, minimum: 0, description: "As many as there are or more; 0, or absent: as many as there are"}
-                assignment: {$ref: "#/components/schemas/Assignment", description: "Of the partitions that are added"}
+                settings: {$ref: "#/components/schemas/Settings", description: The settings to change}
+                resetSettings:
+                  type: array
+                  items: {type: string}
+                  description: The names of settings to reset to their defaults
+                partitions:
+                  type: integer
+                  minimum: 0
+                  description: The new partition count, not lower than the current one. If 0 or absent, it is unchanged
+                assignment:
+                  $ref: "#/components/schemas/Assignment"
+                  description: The assignment of the added partitions
                 leaderWaitMillis: {$ref: "#/components/schemas/LeaderWait"}
             example: {name: orders, settings: {retention.ms: "86400000"}, partitions: 6}
       responses:
@@ -346,7 +368,7 @@ paths:
     post:
       tags: [changes]
       operationId: transferLeader
-      summary: Let another replica lead a partition (AdminService.TransferLeader)
+      summary: Transfer a partition's leadership (AdminService.TransferLeader)
       requestBody:
         required: true
         content:
@@ -367,7 +389,7 @@ paths:
     post:
       tags: [changes]
       operationId: rebalanceLeaders
-      summary: Move leaders until brokers carry even shares, at once (AdminService.RebalanceLeaders)
+      summary: Balance leadership across brokers immediately (AdminService.RebalanceLeaders)
       requestBody:
         required: true
         content:
@@ -376,11 +398,11 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                dryRun: {type: boolean, description: Only tell what would be done}
+                dryRun: {type: boolean, description: Return the plan without executing it}
             example: {dryRun: true}
       responses:
         "200":
-          description: "What was done, or would be: the moves, and what each broker carries before and after"
+          description: The leadership transfers, and each broker's leader load before and after them
           content:
             application/json:
               schema:
@@ -402,7 +424,7 @@ paths:
                         reason: {type: string}
                   brokers:
                     type: array
-                    description: "What each carries by leading, the mean of all being 1"
+                    description: Each broker's leader load, relative to the mean of all brokers (1.0)
                     items:
                       type: object
                       required: [brokerId, before, after]
@@ -416,9 +438,10 @@ paths:
     post:
       tags: [changes]
       operationId: reassignPartitions
-      summary: Move partitions to other brokers, or undo that while it is under way (AdminService.ReassignPartitions)
-      description: |
-        Answers when the wish is committed; a topic's page shows the target of each partition until it is there. All partitions named are moved, or none.
+      summary: Reassign partitions, or cancel reassignments in progress (AdminService.ReassignPartitions)
+      description: >-
+        Responds when the target assignment is committed, for all of the partitions or for none. /api/v1/topics/{topic}
+        shows each partition's target until its reassignment completes.
       requestBody:
         required: true
         content:
@@ -429,7 +452,9 @@ paths:
               properties:
                 topic:
                   type: object
-                  description: "Instead of partitions: how many replicas each partition of a topic shall have, on brokers that the cluster chooses"
+                  description: >-
+                    Changes the replication factor of a whole topic, on brokers that the controller chooses. Use it
+                    instead of partitions
                   required: [topic, replicationFactor]
                   additionalProperties: false
                   properties:
@@ -446,10 +471,16 @@ paths:
                       partition: {type: integer, minimum: 0}
                       brokers:
                         type: array
-                        description: "That shall hold it, the preferred leader first. None: those that do, so that a move that is under way is undone"
+                        description: >-
+                          The target brokers, with the preferred leader first. Empty selects the current replicas, which
+                          cancels a reassignment in progress
                         items: {$ref: "#/components/schemas/Broker"}
-                dryRun: {type: boolean, description: Only tell what would be done}
-                replace: {type: boolean, description: "Also partitions that are under way to other brokers, which is given up then; else they are refused"}
+                dryRun: {type: boolean, description: Return the plan without executing it}
+                replace:
+                  type: boolean
+                  description: >-
+                    Replace reassignments of these partitions that are already in progress, instead of rejecting the
+                    request
             example: {partitions: [{topic: orders, partition: 0, brokers: [1, 2, 4]}], dryRun: true}
       responses:
         "200": {$ref: "#/components/responses/MovePlan"}
@@ -458,7 +489,7 @@ paths:
     post:
       tags: [changes]
       operationId: rebalanceReplicas
-      summary: Move replicas until brokers carry even shares, a few at a time (AdminService.RebalanceReplicas)
+      summary: Balance replicas across brokers, a few at a time (AdminService.RebalanceReplicas)
       requestBody:
         required: true
         content:
@@ -467,8 +498,10 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                dryRun: {type: boolean, description: Only tell what would be done}
-                stop: {type: boolean, description: "Begin nothing more, and undo what is under way; not with dryRun"}
+                dryRun: {type: boolean, description: Return the plan without executing it}
+                stop:
+                  type: boolean
+                  description: Stop rebalancing and cancel its reassignments in progress. Cannot be combined with dryRun
             example: {dryRun: true}
       responses:
         "200":
@@ -480,22 +513,32 @@ paths:
                 required: [moves, brokers, advised, underWay]
                 additionalProperties: false
                 properties:
-                  moves: {type: array, items: {$ref: "#/components/schemas/Move"}, description: "The first 1,000; none: they are as even as they can be"}
+                  moves:
+                    type: array
+                    items: {$ref: "#/components/schemas/Move"}
+                    description: "The first 1,000 planned reassignments. Empty if the balance cannot be improved"
                   brokers:
                     type: array
-                    description: Those that may have replicas
+                    description: The load of each broker that is eligible to hold replicas
                     items: {$ref: "#/components/schemas/ReplicaShare"}
-                  advised: {type: boolean, description: "Whether it is worth doing: brokers differ by more than a quarter of the mean, or replicas share a rack while another has none"}
-                  underWay: {type: boolean, description: "Whether it is being done, until there is nothing left to do or it is stopped"}
+                  advised:
+                    type: boolean
+                    description: >-
+                      Whether rebalancing is recommended: broker loads differ by more than 25% of the mean, or replicas
+                      of a partition share a rack while another rack has none
+                  underWay:
+                    type: boolean
+                    description: Whether rebalancing is in progress. It continues until it completes or is stopped
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/drain-broker:
     post:
       tags: [changes]
       operationId: drainBroker
-      summary: Move all replicas off a broker, and give it no new ones (AdminService.DrainBroker)
-      description: |
-        Answers when the broker is marked; it hands over what it leads, the moves follow, a few at a time, and the mark stays until it is undrained. It is
-        safe to stop the broker when /api/v1/brokers shows that it has no replicas; for good, unless it votes on the cluster's metadata.
+      summary: Reassign all replicas away from a broker and assign it no new ones (AdminService.DrainBroker)
+      description: >-
+        Responds when the broker is marked as draining. The mark stays until the broker is undrained. The broker
+        transfers its leaderships, and its replicas are reassigned a few at a time. It is safe to stop the broker when
+        /api/v1/brokers shows that it has no replicas, and to remove it permanently once it is not a metadata voter.
       requestBody:
         required: true
         content:
@@ -506,7 +549,7 @@ paths:
               additionalProperties: false
               properties:
                 brokerId: {$ref: "#/components/schemas/Broker"}
-                dryRun: {type: boolean, description: Only tell what would be done}
+                dryRun: {type: boolean, description: Return the plan without executing it}
             example: {brokerId: 3, dryRun: true}
       responses:
         "200": {$ref: "#/components/responses/MovePlan"}
@@ -515,7 +558,7 @@ paths:
     post:
       tags: [changes]
       operationId: undrainBroker
-      summary: Let a broker have replicas again (AdminService.UndrainBroker)
+      summary: Allow a broker to hold replicas again (AdminService.UndrainBroker)
       requestBody:
         required: true
         content:
@@ -566,7 +609,7 @@ paths:
     post:
       tags: [changes]
       operationId: unregisterBroker
-      summary: Forget a broker that is drained and stopped (AdminService.UnregisterBroker)
+      summary: Unregister a broker that is drained and stopped (AdminService.UnregisterBroker)
       requestBody:
         required: true
         content:
@@ -585,9 +628,10 @@ paths:
     post:
       tags: [changes]
       operationId: alterBrokerConfig
-      summary: Change settings of one broker, or of all, while they run (AdminService.AlterBrokerConfig)
-      description: |
-        /api/v1/configuration shows which can be changed (live). They hold after a restart too, before what a broker is configured with.
+      summary: Override settings of one broker or all brokers without a restart (AdminService.AlterBrokerConfig)
+      description: >-
+        Only settings that /api/v1/configuration reports as live can be overridden. Overrides survive restarts and take
+        precedence over a broker's static configuration.
       requestBody:
         required: true
         content:
@@ -596,13 +640,21 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                brokerId: {type: integer, minimum: 0, description: "Whose; left out: of all brokers that have none of their own"}
-                settings: {type: object, additionalProperties: {type: string}, description: "To be so from now on, by their keys, with or without millrace. before"}
-                resetSettings: {type: array, items: {type: string}, description: "The keys of those that are not to be given any more"}
+                brokerId:
+                  type: integer
+                  minimum: 0
+                  description: >-
+                    The broker whose overrides change. If absent, the cluster-wide overrides change; a broker's own
+                    override takes precedence over them
+                settings:
+                  type: object
+                  additionalProperties: {type: string}
+                  description: "The overrides to set, by key, with or without the millrace. prefix"
+                resetSettings: {type: array, items: {type: string}, description: The keys of the overrides to remove}
             example: {settings: {replica-replacement-delay: 30 minutes, moves-per-broker: "2"}}
       responses:
         "200":
-          description: It is done
+          description: The change was applied
           content:
             application/json:
               schema:
@@ -610,7 +662,7 @@ paths:
                 required: [changed]
                 additionalProperties: false
                 properties:
-                  changed: {type: boolean, description: Whether anything is given otherwise than before}
+                  changed: {type: boolean, description: Whether any override changed}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/delete-group:
     post:
@@ -635,8 +687,8 @@ paths:
     post:
       tags: [changes]
       operationId: resetOffsets
-      summary: Set the offsets of a group without members to another place (GroupService.ResetOffsets)
-      description: "Where to: exactly one of earliest, latest, timestampMillis, offset."
+      summary: Reset the offsets of a consumer group that has no members (GroupService.ResetOffsets)
+      description: Set exactly one of earliest, latest, timestampMillis and offset.
       requestBody:
         required: true
         content:
@@ -649,7 +701,9 @@ paths:
                 group: {type: string}
                 partitions:
                   type: array
-                  description: "None: all that the group has offsets of. A topic without partitions: all of that topic"
+                  description: >-
+                    Empty selects all partitions of the topics for which the group has offsets. A topic without a
+                    partition list selects all of its partitions
                   items:
                     type: object
                     required: [topic]
@@ -665,7 +719,7 @@ paths:
             example: {group: billing, partitions: [{topic: orders}], earliest: true, dryRun: true}
       responses:
         "200":
-          description: What was done, or would be
+          description: The offsets before and after the reset
           content:
             application/json:
               schema:
@@ -690,7 +744,7 @@ components:
     topic: {name: topic, in: path, required: true, schema: {type: string}}
   responses:
     Alive:
-      description: It answers
+      description: The process is running
       content:
         application/json:
           schema:
@@ -700,7 +754,7 @@ components:
             properties:
               status: {const: UP}
     Ready:
-      description: Whether it is, and if not, what is missing
+      description: Whether the broker is ready, and any unmet conditions
       content:
         application/json:
           schema:
@@ -711,12 +765,12 @@ components:
               status: {enum: [READY, NOT_READY]}
               missing: {type: array, items: {type: string}}
     Done:
-      description: It is done
+      description: The change was applied
       content:
         application/json:
           schema: {type: object, additionalProperties: false}
     MovePlan:
-      description: The moves that are to be made, or would be
+      description: The reassignments that were started, or would be in a dry run
       content:
         application/json:
           schema:
@@ -727,14 +781,25 @@ components:
               moves: {type: array, items: {$ref: "#/components/schemas/Move"}}
               replicasBefore: {$ref: "#/components/schemas/ReplicaCounts"}
               replicasAfter: {$ref: "#/components/schemas/ReplicaCounts"}
-              brokers: {type: array, items: {$ref: "#/components/schemas/ReplicaShare"}, description: "All registered ones, with the load"}
+              brokers:
+                type: array
+                items: {$ref: "#/components/schemas/ReplicaShare"}
+                description: The load of every registered broker
               warnings: {$ref: "#/components/schemas/Warnings"}
     Error:
       description: |
-        It cannot be had, or done. The reason is one of protocol/src/main/proto/millrace/v1/errors.proto, with its data, or, for what only
-        HTTP knows, NOT_FOUND, METHOD_NOT_ALLOWED, CHANGES_NOT_ALLOWED, UNSUPPORTED_MEDIA_TYPE, BODY_TOO_LARGE, BODY_TOO_SLOW, UNKNOWN_LOGGER, NOT_SUPPORTED.
-        400: the request makes no sense; 403: changes are off, or come from a web page; 404: there is none; 409: not as things stand; 429: too
-        much at once, or no room; 503: not now; 504: not in time; 500: a fault of the broker.
+        The request failed. The reason and its data are defined in protocol/src/main/proto/millrace/v1/errors.proto.
+        These reasons exist only in HTTP: NOT_FOUND, METHOD_NOT_ALLOWED, CHANGES_NOT_ALLOWED, UNSUPPORTED_MEDIA_TYPE,
+        BODY_TOO_LARGE, BODY_TOO_SLOW, UNKNOWN_LOGGER, NOT_SUPPORTED.
+
+        - 400: The request is invalid.
+        - 403: The API is read-only, or the request came from a web page.
+        - 404: The resource does not exist.
+        - 409: The request conflicts with the current state.
+        - 429: The broker is overloaded or out of capacity.
+        - 500: An internal error occurred.
+        - 503: The service is temporarily unavailable.
+        - 504: The request timed out.
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Error"}
@@ -749,8 +814,8 @@ components:
         data: {type: object, additionalProperties: {type: string}}
     Count: {type: integer, minimum: 0}
     Time: {type: string, format: date-time}
-    Broker: {type: integer, minimum: 0, description: A broker's number}
-    MaybeBroker: {type: [integer, "null"], minimum: 0, description: "A broker's number; null: none is known"}
+    Broker: {type: integer, minimum: 0, description: A broker id}
+    MaybeBroker: {type: [integer, "null"], minimum: 0, description: "A broker id, or null if unknown"}
     MaybeCount: {type: [integer, "null"]}
     MaybeText: {type: [string, "null"]}
     Move:
@@ -760,18 +825,24 @@ components:
       properties:
         topic: {type: string}
         partition: {$ref: "#/components/schemas/Count"}
-        from: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: "That hold it, or were to"}
-        to: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: "That shall, the preferred leader first"}
+        from:
+          type: array
+          items: {$ref: "#/components/schemas/Broker"}
+          description: "The current replicas, or the previous target if a reassignment was in progress"
+        to:
+          type: array
+          items: {$ref: "#/components/schemas/Broker"}
+          description: "The target brokers, with the preferred leader first"
         reason: {type: string}
     ReplicaShare:
       type: object
-      description: What a broker has, or is to have when all that is under way is done
+      description: A broker's replica load. Reassignments already in progress are counted as complete
       required: [brokerId, before, after]
       additionalProperties: false
       properties:
         brokerId: {$ref: "#/components/schemas/Broker"}
         before: {$ref: "#/components/schemas/Held"}
-        after: {$ref: "#/components/schemas/Held", description: All moves}
+        after: {$ref: "#/components/schemas/Held", description: The load after all reassignments of the plan}
     Held:
       type: object
       required: [replicas, preferredLeaders, bytesInPerSecond, sizeBytes, carried]
@@ -779,12 +850,14 @@ components:
       properties:
         replicas: {$ref: "#/components/schemas/Count"}
         preferredLeaders: {$ref: "#/components/schemas/Count"}
-        bytesInPerSecond: {$ref: "#/components/schemas/Count", description: "Written to its replicas, as leaders have reported it"}
+        bytesInPerSecond:
+          $ref: "#/components/schemas/Count"
+          description: "The write rate to the replicas, as reported by their leaders"
         sizeBytes: {$ref: "#/components/schemas/Count"}
-        carried: {type: number, description: "All of it put together, the mean of all brokers being 1"}
+        carried: {type: number, description: "The combined load, relative to the mean of all brokers (1.0)"}
     ReplicaCounts:
       type: object
-      description: Replicas by broker's number, when all that is under way is done
+      description: The replica count by broker id. Reassignments already in progress are counted as complete
       additionalProperties: {$ref: "#/components/schemas/Count"}
     ReplicationFactor:
       type: integer
@@ -794,17 +867,22 @@ components:
       type: array
       items: {type: string}
       description: Human-readable warnings, for example about partitions with two replicas, which tolerate no failure
-    LeaderWait: {type: integer, minimum: 0, description: For how long to wait for leaders when it is committed}
+    LeaderWait: {type: integer, minimum: 0, description: How long to wait for leaders after the change is committed}
     Assignment:
       type: array
-      description: The brokers that shall hold each new partition, in order, with as many replicas of each; absent, the cluster chooses
+      description: >-
+        The brokers for each new partition, in partition order, with the same number for each. If absent, the controller
+        chooses them
       items:
         type: object
         required: [brokers]
         additionalProperties: false
         properties:
-          brokers: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: The preferred leader first}
-    Settings: {type: object, additionalProperties: {type: string}, description: Settings of a topic by name}
+          brokers:
+            type: array
+            items: {$ref: "#/components/schemas/Broker"}
+            description: "Broker ids, with the preferred leader first"
+    Settings: {type: object, additionalProperties: {type: string}, description: Topic settings by name}
     Health:
       type: object
       required: [brokerId, at, status, problems, figures]
@@ -812,7 +890,7 @@ components:
       properties:
         brokerId: {$ref: "#/components/schemas/Broker"}
         at: {$ref: "#/components/schemas/Time"}
-        status: {enum: [OK, WARNING, CRITICAL], description: The worst of the problems}
+        status: {enum: [OK, WARNING, CRITICAL], description: The highest severity among the problems}
         problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
         figures: {$ref: "#/components/schemas/Figures"}
     Problem:
@@ -839,11 +917,11 @@ components:
             - CLOCK_SKEW
         severity: {enum: [WARNING, CRITICAL]}
         count: {$ref: "#/components/schemas/Count"}
-        since: {$ref: "#/components/schemas/Time", description: When this broker saw the first of them}
+        since: {$ref: "#/components/schemas/Time", description: When this broker first detected the problem}
         whatToDo: {type: string, minLength: 1}
         affected:
           type: array
-          description: The first 100
+          description: The first 100 entries
           items:
             type: object
             required: [subject, detail, since]
@@ -857,12 +935,20 @@ components:
       required: [leaders, replicas, asleep, underReplicated, withoutLeader, lagEntriesMax, uncommittedEntriesMax]
       additionalProperties: false
       properties:
-        leaders: {$ref: "#/components/schemas/Count", description: Partitions led here}
-        replicas: {$ref: "#/components/schemas/Count", description: That this broker should have}
-        asleep: {$ref: "#/components/schemas/Count", description: "Of these, idle"}
-        underReplicated: {$ref: "#/components/schemas/Count", description: "Of the partitions led here, and of those without leader: of these one broker counts each, the first of its replicas' that can be reached"}
-        withoutLeader: {$ref: "#/components/schemas/Count", description: Of all partitions of the cluster}
-        lagEntriesMax: {$ref: "#/components/schemas/Count", description: Log entries that the follower furthest behind lacks}
+        leaders: {$ref: "#/components/schemas/Count", description: The number of partitions that this broker leads}
+        replicas: {$ref: "#/components/schemas/Count", description: The number of replicas assigned to this broker}
+        asleep:
+          $ref: "#/components/schemas/Count"
+          description: The number of this broker's replicas that are quiesced
+        underReplicated:
+          $ref: "#/components/schemas/Count"
+          description: >-
+            Under-replicated partitions that this broker leads, plus partitions without a leader. A partition without a
+            leader is counted only by the first reachable broker in its replica list
+        withoutLeader:
+          $ref: "#/components/schemas/Count"
+          description: The number of partitions in the cluster that have no leader
+        lagEntriesMax: {$ref: "#/components/schemas/Count", description: "The largest follower lag, in log entries"}
         uncommittedEntriesMax: {$ref: "#/components/schemas/Count"}
     Brokers:
       type: object
@@ -880,12 +966,16 @@ components:
             additionalProperties: false
             properties:
               id: {$ref: "#/components/schemas/Broker"}
-              client: {type: string, description: "host:port of gRPC"}
-              http: {type: string, description: "host:port of this API"}
+              client: {type: string, description: The host:port of the gRPC API}
+              http: {type: string, description: The host:port of this API}
               alive: {type: boolean}
-              state: {type: string, description: "ACTIVE, or what becomes of its replicas"}
-              capacityPercent: {$ref: "#/components/schemas/Count", description: "What it can carry, beside others (millrace.capacity-percent)"}
-              replicas: {$ref: "#/components/schemas/Count", description: "That it holds, or is to hold"}
+              state: {type: string, description: ACTIVE or DRAINING}
+              capacityPercent:
+                $ref: "#/components/schemas/Count"
+                description: The capacity relative to other brokers (millrace.capacity-percent)
+              replicas:
+                $ref: "#/components/schemas/Count"
+                description: The number of replicas that the broker holds or is the target of
     Controller:
       type: object
       required: [epoch, brokerId, underWay, controller]
@@ -895,14 +985,14 @@ components:
         brokerId: {$ref: "#/components/schemas/MaybeBroker"}
         underWay:
           type: object
-          description: Partitions that are being moved to other brokers
+          description: The reassignments in progress
           required: [count, moves]
           additionalProperties: false
           properties:
             count: {$ref: "#/components/schemas/Count"}
             moves:
               type: array
-              description: The first 100
+              description: The first 100 entries
               items:
                 type: object
                 required: [topic, partition, from, to, cause, waitsFor]
@@ -910,28 +1000,39 @@ components:
                 properties:
                   topic: {type: string}
                   partition: {$ref: "#/components/schemas/Count"}
-                  from: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: That hold it now}
-                  to: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: "That shall, the preferred leader first"}
+                  from: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: The current replicas}
+                  to:
+                    type: array
+                    items: {$ref: "#/components/schemas/Broker"}
+                    description: "The target brokers, with the preferred leader first"
                   cause: {enum: [REQUESTED, DRAIN, LOSS, BALANCE, GROWTH]}
-                  waitsFor: {type: string, description: Why it does not move at the moment; empty if nothing is known to be in its way}
+                  waitsFor:
+                    type: string
+                    description: Why the reassignment is not progressing. Empty if nothing is known to block it
         controller:
           type: object
           required:
-            [brokerId, phase, epoch, since, waiting, withoutLeader, underReplicated, leaderBalance, replicaBalance, decisions]
+            [brokerId, phase, epoch, since, waiting, withoutLeader, underReplicated, leaderBalance, replicaBalance,
+             decisions]
           additionalProperties: false
           properties:
             brokerId: {$ref: "#/components/schemas/Broker"}
             phase: {enum: [CLAIMING, RULING, DEPOSED]}
             epoch: {$ref: "#/components/schemas/Count"}
             since: {type: [string, "null"], format: date-time}
-            waiting: {$ref: "#/components/schemas/Count", description: Requests}
-            withoutLeader: {$ref: "#/components/schemas/Count", description: "Partitions that nobody says to lead, by reports some seconds old"}
-            underReplicated: {$ref: "#/components/schemas/Count", description: "Partitions of which a replica lacks something or is away, and those without leader; as old"}
-            leaderBalance: {type: string, description: "Whether leaders are even enough, or what is done about it"}
-            replicaBalance: {type: string, description: The same of replicas}
+            waiting: {$ref: "#/components/schemas/Count", description: The number of queued requests}
+            withoutLeader:
+              $ref: "#/components/schemas/Count"
+              description: "Partitions without a leader, according to broker reports that can be a few seconds old"
+            underReplicated:
+              $ref: "#/components/schemas/Count"
+              description: >-
+                Partitions with a lagging or unreachable replica or without a leader, according to the same reports
+            leaderBalance: {type: string, description: "The status of leader balancing, as text"}
+            replicaBalance: {type: string, description: "The status of replica balancing, as text"}
             decisions:
               type: array
-              description: The last ones, the latest first
+              description: Recent decisions, newest first
               items:
                 type: object
                 required: [at, epoch, request, outcome]
@@ -946,7 +1047,9 @@ components:
       required: [space, freeBytes, reserveBytes]
       additionalProperties: false
       properties:
-        space: {enum: [AMPLE, LOW, EXHAUSTED], description: "LOW: leaders take no records; EXHAUSTED: nobody does"}
+        space:
+          enum: [AMPLE, LOW, EXHAUSTED]
+          description: "LOW: leaders reject produce requests. EXHAUSTED: followers also stop appending"
         freeBytes: {type: integer}
         reserveBytes: {$ref: "#/components/schemas/Count"}
     Topics:
@@ -1003,8 +1106,14 @@ components:
             additionalProperties: false
             properties:
               partition: {$ref: "#/components/schemas/Count"}
-              replicas: {type: array, items: {$ref: "#/components/schemas/Broker"}, description: The preferred leader first}
-              target: {type: [array, "null"], items: {$ref: "#/components/schemas/Broker"}, description: "The brokers that shall hold it; null: those that do"}
+              replicas:
+                type: array
+                items: {$ref: "#/components/schemas/Broker"}
+                description: "Broker ids, with the preferred leader first"
+              target:
+                type: [array, "null"]
+                items: {$ref: "#/components/schemas/Broker"}
+                description: "The target brokers of a reassignment in progress, or null if there is none"
               leader: {$ref: "#/components/schemas/MaybeBroker"}
               leaderTerm: {$ref: "#/components/schemas/Count"}
     TopicDisk:
@@ -1015,7 +1124,10 @@ components:
         topic: {type: string}
         bytes: {$ref: "#/components/schemas/Count"}
         bytesByBroker: {type: object, additionalProperties: {$ref: "#/components/schemas/Count"}}
-        silentReplicas: {type: integer, minimum: 0, description: Those that have not answered within two seconds are not counted}
+        silentReplicas:
+          type: integer
+          minimum: 0
+          description: The number of replicas that did not respond within two seconds and are missing from the sizes
     CreatedTopic:
       type: object
       required: [name, id, uuid, replicationFactor, partitions, settings, warnings]
@@ -1043,26 +1155,35 @@ components:
       required: [leader, term, commitIndex, peers, replicas]
       additionalProperties: false
       properties:
-        leader: {$ref: "#/components/schemas/MaybeBroker", description: "Whom the other fields are from; if null, from the replica with the highest commit index"}
+        leader:
+          $ref: "#/components/schemas/MaybeBroker"
+          description: >-
+            The leader, which supplied the other fields. If null, they come from the replica with the highest commit
+            index
         term: {$ref: "#/components/schemas/MaybeCount"}
         commitIndex: {$ref: "#/components/schemas/MaybeCount"}
         peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
         replicas:
           type: object
-          description: By broker
+          description: The state of each replica, by broker id
           propertyNames: {pattern: "^[0-9]+$"}
           additionalProperties:
             anyOf: [{$ref: "#/components/schemas/Replica"}, {type: "null"}]
     PartitionPage:
       type: object
       required:
-        [topic, topicId, partition, leader, role, term, commitIndex, logStartOffset, logEndOffset, highWatermark, settings, batching, peers, replicas]
+        [topic, topicId, partition, leader, role, term, commitIndex, logStartOffset, logEndOffset, highWatermark,
+         settings, batching, peers, replicas]
       additionalProperties: false
       properties:
         topic: {type: string}
         topicId: {$ref: "#/components/schemas/Count"}
         partition: {$ref: "#/components/schemas/Count"}
-        leader: {$ref: "#/components/schemas/MaybeBroker", description: "Whom the other fields are from; if null, from the replica with the highest commit index"}
+        leader:
+          $ref: "#/components/schemas/MaybeBroker"
+          description: >-
+            The leader, which supplied the other fields. If null, they come from the replica with the highest commit
+            index
         role: {$ref: "#/components/schemas/MaybeText"}
         term: {$ref: "#/components/schemas/MaybeCount"}
         commitIndex: {$ref: "#/components/schemas/MaybeCount"}
@@ -1072,7 +1193,7 @@ components:
         settings: {$ref: "#/components/schemas/Settings"}
         batching:
           type: [object, "null"]
-          description: How well requests were merged, since the replica was started; null before the first
+          description: Request batching statistics since the replica started. Null before the first proposal
           required: [proposals, requestsPerProposal, recordsPerProposal]
           additionalProperties: false
           properties:
@@ -1082,7 +1203,7 @@ components:
         peers: {type: array, items: {$ref: "#/components/schemas/Peer"}}
         replicas:
           type: object
-          description: By broker
+          description: The state of each replica, by broker id
           propertyNames: {pattern: "^[0-9]+$"}
           additionalProperties:
             anyOf: [{$ref: "#/components/schemas/Replica"}, {type: "null"}]
@@ -1115,8 +1236,8 @@ components:
         partition: {$ref: "#/components/schemas/Count"}
         brokerId: {$ref: "#/components/schemas/Broker"}
         state: {enum: [RECOVERING, REBUILDING, RUNNING, FAILED]}
-        problem: {$ref: "#/components/schemas/MaybeText", description: Why it failed}
-        damage: {$ref: "#/components/schemas/MaybeText", description: What of its log cannot be read}
+        problem: {$ref: "#/components/schemas/MaybeText", description: Why the replica failed}
+        damage: {$ref: "#/components/schemas/MaybeText", description: The part of the log that is corrupt}
         role: {enum: [FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER]}
         term: {$ref: "#/components/schemas/Count"}
         leader: {$ref: "#/components/schemas/MaybeBroker"}
@@ -1135,7 +1256,10 @@ components:
             proposals: {$ref: "#/components/schemas/Count"}
             requests: {$ref: "#/components/schemas/Count"}
             records: {$ref: "#/components/schemas/Count"}
-        peers: {type: array, items: {$ref: "#/components/schemas/Peer"}, description: "On a leader, the other members"}
+        peers:
+          type: array
+          items: {$ref: "#/components/schemas/Peer"}
+          description: The other members of the Raft group. Reported only by a leader
     Peer:
       type: object
       required: [brokerId, voter, matchIndex, lagEntries, probing, silentMillis, awaitedMillis]
@@ -1145,13 +1269,17 @@ components:
         voter: {type: boolean}
         matchIndex: {$ref: "#/components/schemas/Count"}
         lagEntries: {$ref: "#/components/schemas/Count"}
-        probing: {type: boolean, description: Whether the leader still looks for where the logs agree}
+        probing:
+          type: boolean
+          description: Whether the leader is still searching for the last entry on which both logs agree
         silentMillis:
           $ref: "#/components/schemas/MaybeCount"
-          description: Since it was last heard of; null if this leader has never heard of it
+          description: The time since the peer's last response. Null if it has never responded to this leader
         awaitedMillis:
           $ref: "#/components/schemas/Count"
-          description: "For how long it is waited for: since it was last heard of, or since the leader was elected or the group woke"
+          description: >-
+            How long the leader has been waiting for a response: since the last response, the election, or the end of
+            quiescence, whichever is latest
     Groups:
       type: object
       required: [groups]
@@ -1167,7 +1295,9 @@ components:
               group: {type: string}
               state: {$ref: "#/components/schemas/GroupState"}
               members: {$ref: "#/components/schemas/Count"}
-              coordinatorPartition: {$ref: "#/components/schemas/Count", description: Of the topic __groups}
+              coordinatorPartition:
+                $ref: "#/components/schemas/Count"
+                description: The partition of the topic __groups that stores the group
     GroupState: {enum: [EMPTY, REBALANCING, STABLE]}
     Group:
       type: object
@@ -1200,9 +1330,12 @@ components:
                   assignor: {type: string}
                   sessionTimeoutMillis: {$ref: "#/components/schemas/Count"}
                   rebalanceTimeoutMillis: {$ref: "#/components/schemas/Count"}
-              assignment: {type: array, items: {type: string}, description: "topic-partition"}
+              assignment:
+                type: array
+                items: {type: string}
+                description: "Partitions, each in the form topic-partition"
               revoking: {type: array, items: {type: string}}
-              away: {type: boolean, description: A static member that has left for a moment}
+              away: {type: boolean, description: True for a static member that has left and is expected to rejoin}
         partitions:
           type: array
           items:
@@ -1217,7 +1350,7 @@ components:
               metadata: {$ref: "#/components/schemas/MaybeText"}
               earliestOffset: {$ref: "#/components/schemas/MaybeCount"}
               latestOffset: {$ref: "#/components/schemas/MaybeCount"}
-              lag: {$ref: "#/components/schemas/MaybeCount", description: Records}
+              lag: {$ref: "#/components/schemas/MaybeCount", description: The number of unread records}
     Configuration:
       type: object
       required: [brokerId, settings]
@@ -1233,15 +1366,22 @@ components:
             properties:
               key: {type: string}
               value: {type: [string, number, boolean, array]}
-              origin: {enum: [DEFAULT, FILE, ENVIRONMENT, COMMAND_LINE, DYNAMIC, DERIVED], description: "DYNAMIC: changed while brokers run; DERIVED: follows from other settings"}
-              where: {$ref: "#/components/schemas/MaybeText", description: "File and line, variable, key, or whose"}
-              live: {type: boolean, description: "Whether it can be changed while the broker runs (alter-broker-config)"}
+              origin:
+                enum: [DEFAULT, FILE, ENVIRONMENT, COMMAND_LINE, DYNAMIC, DERIVED]
+                description: "DYNAMIC: an override set at runtime. DERIVED: computed from other settings"
+              where:
+                $ref: "#/components/schemas/MaybeText"
+                description: >-
+                  The exact source: a file and line, an environment variable, a -D key, or the scope of an override
+              live:
+                type: boolean
+                description: Whether the setting can be changed without a restart (alter-broker-config)
     Loggers:
       type: object
       required: [levels, loggers]
       additionalProperties: false
       properties:
-        levels: {type: array, items: {type: string}, description: "Those that there are, besides INHERIT"}
+        levels: {type: array, items: {type: string}, description: "The available levels, in addition to INHERIT"}
         loggers:
           type: array
           items:
@@ -1256,6 +1396,8 @@ components:
       required: [logger, level]
       additionalProperties: false
       properties:
-        logger: {type: string, description: "ROOT, a class, or a package, in which something logs"}
-        level: {enum: ["OFF", ERROR, WARN, INFO, DEBUG, TRACE, INHERIT], description: "INHERIT: that of the next logger above"}
+        logger: {type: string, description: "ROOT, or the name of a class or package that has a logger"}
+        level:
+          enum: ["OFF", ERROR, WARN, INFO, DEBUG, TRACE, INHERIT]
+          description: INHERIT uses the level of the parent logger
       example: {logger: io.millrace.partition, level: DEBUG}
