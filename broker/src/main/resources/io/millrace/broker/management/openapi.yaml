@@ -842,7 +842,7 @@ components:
       properties:
         brokerId: {$ref: "#/components/schemas/Broker"}
         before: {$ref: "#/components/schemas/Held"}
-        after: {$ref: "#/components/schemas/Held", description: The load after all reassignments of the plan}
+        after: {$ref: "#/components/schemas/Held", description: The load after the plan}
     Held:
       type: object
       required: [replicas, preferredLeaders, bytesInPerSecond, sizeBytes, carried]
@@ -1335,7 +1335,7 @@ components:
                 items: {type: string}
                 description: "Partitions, each in the form topic-partition"
               revoking: {type: array, items: {type: string}}
-              away: {type: boolean, description: True for a static member that has left and is expected to rejoin}
+              away: {type: boolean, description: True for a static member that is expected to rejoin}
         partitions:
           type: array
           items:
