@@ -29,6 +29,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.partition.replica.BrokerRole;
 import io.millrace.partition.replica.JournalOutOfSpace;
 import io.millrace.partition.replica.OutOfSpace;
+import io.millrace.partition.replica.PartitionControl;
 import io.millrace.partition.replica.ReplicaMessage;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -299,7 +300,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         getContext()
                 .getSystem()
                 .eventStream()
-                .tell(new EventStream.Publish<>(new ReplicaMessage.ApplyRetention(nowMillis)));
+                .tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(nowMillis)));
         return this;
     }
 
