@@ -182,7 +182,7 @@ EOF
   rm -f "$CLI_ARCHIVE"
   cli_command topic
   "${CLI[0]}" "-XX:ArchiveClassesAtExit=$dir/cli.jsa" "${ARCHIVE_LOG[@]}" "${CLI[@]:1}" \
-    topic list --bootstrap "127.0.0.1:$(client_port 1)" >/dev/null 2>&1 || true
+    topic list --bootstrap-server "127.0.0.1:$(client_port 1)" >/dev/null 2>&1 || true
   [ ! -f "$dir/cli.jsa" ] || mv "$dir/cli.jsa" "$CLI_ARCHIVE" || true
   kill -TERM "$pid" 2>/dev/null || true
   while [ "$waited" -lt 150 ] && kill -0 "$pid" 2>/dev/null; do
@@ -391,7 +391,7 @@ print_next_steps() {
   local id option="" where="" ports="" millrace
   millrace="$(printf %q "$0")"
   if [ -n "${MILLRACE_BOOTSTRAP:-}" ] || [ "$(default_quickstart)" != "$data_dir" ]; then
-    option=" --bootstrap $(bootstrap)"
+    option=" --bootstrap-server $(bootstrap)"
   fi
   [ "$data_dir" = "$STATE_DIR/data" ] || where=" --data-dir $(printf %q "$data_dir")"
   [ "$base_port" = 9092 ] || ports=" --base-port $base_port"

@@ -141,17 +141,17 @@ readers() {
   leader="$(leader_of readers)"
   # Alternate the two modes. The first run of each is a warm-up.
   for run in $(seq 0 "$runs"); do
-    for how in '' --any-replica; do
+    for how in '' --follower-read; do
       cpu="$(used_by "$leader")" bytes="$(read_through "$leader")"
       seconds="$("${java[@]}" -Xmx1g \
-        io.millrace.benchmarks.cluster.ReadersMain --bootstrap "$MILLRACE_BOOTSTRAP" --topic readers \
+        io.millrace.benchmarks.cluster.ReadersMain --bootstrap-server "$MILLRACE_BOOTSTRAP" --topic readers \
         --records $((mebibytes * 1000)) $how)"
       [ "$run" -eq 0 ] || echo "$seconds $(($(used_by "$leader") - cpu)) $(($(read_through "$leader") - bytes))" \
         >>"$data/readers$how"
     done
   done
   [ "$(leader_of readers)" = "$leader" ] || echo "bench: the leader changed during the run; the figures are invalid" >&2
-  for how in '' --any-replica; do
+  for how in '' --follower-read; do
     local of="six consumers of the leader"
     [ -z "$how" ] || of="six consumers of followers"
     awk '{ print $2 / 100 }' "$data/readers$how" | spread "$of: the leader's CPU time, s"

@@ -97,7 +97,7 @@ spec:
             - {name: MILLRACE_HTTP_HOST, value: "0.0.0.0"}
             - {name: MILLRACE_HTTP_ADVERTISED_HOST, value: "$(POD_NAME).millrace"}
             # The HTTP API has no authentication, and every pod in the Kubernetes cluster can reach it.
-            - {name: MILLRACE_HTTP_ALLOW_CHANGES, value: "off"}
+            - {name: MILLRACE_HTTP_READ_ONLY, value: "on"}
             - {name: MILLRACE_JAVA_OPTS, value: "-Xmx1g"}
           ports:
             - {name: client, containerPort: 9092}

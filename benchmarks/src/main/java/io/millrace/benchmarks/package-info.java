@@ -1,7 +1,7 @@
 /**
- * How fast it is. {@code cluster} runs whole clusters, Millrace's and its peers', on one machine ({@code bin/bench}); {@code micro}
- * measures single parts ({@code bin/bench micro}). The build compiles both and runs neither: what they print depends on the machine
- * and on what else runs there.
+ * Benchmarks. The package {@code cluster} runs whole clusters of Millrace and comparable systems on one machine
+ * ({@code bin/bench}). The package {@code micro} measures single components ({@code bin/bench micro}). The build
+ * compiles both but runs neither, because the results depend on the machine and its other load.
  */
 @NullMarked
 package io.millrace.benchmarks;

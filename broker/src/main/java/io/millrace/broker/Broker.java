@@ -24,7 +24,7 @@ import java.util.concurrent.ExecutionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A running broker: one actor system on one data directory. */
+/** A running broker, consisting of one actor system and one data directory. */
 public final class Broker implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Broker.class);
 
@@ -32,40 +32,42 @@ public final class Broker implements AutoCloseable {
     private final Readiness readiness;
     private final CompletableFuture<Ended> ended;
 
-    /** Why it stopped by its own decision. */
+    /** Shutdown reason: the broker found that it must not run. */
     record Refusal(String why) implements CoordinatedShutdown.Reason {}
 
-    /** The configuration contradicts the cluster that the broker found. */
+    /** Shutdown reason: the configuration conflicts with the cluster that the broker found. */
     record Misconfiguration(String why) implements CoordinatedShutdown.Reason {}
 
-    /** There was no room for what must not be lost, and all files have to be opened anew. */
+    /** Shutdown reason: an essential write failed because the disk is full, and all files must be reopened. */
     record OutOfSpace(String what) implements CoordinatedShutdown.Reason {}
 
-    /** Whoever had started it wants no more of it. */
+    /** Shutdown reason: the owner called {@link Broker#close()}. */
     private enum Closed implements CoordinatedShutdown.Reason {
         INSTANCE
     }
 
-    /** How a broker ended, and why. */
+    /** The outcome of a broker's run. */
     public record Ended(Kind kind, String reason) {
-        /** Who wanted it. */
+        /** The cause of the termination. */
         public enum Kind {
-            /** Its operator. */
+            /** The operator stopped the broker. */
             STOPPED,
-            /** It found that it must not run. */
+            /** The broker found that it must not run. */
             REFUSED,
-            /** Its configuration contradicts the cluster that it found. */
+            /** The configuration conflicts with the cluster that the broker found. */
             MISCONFIGURED,
-            /** An error that nobody can go on after, such as a class that cannot be loaded. */
+            /** A fatal error occurred, such as a class that cannot be loaded. */
             FAILED,
-            /** The other brokers have removed it from the cluster, or it has lost sight of a majority of them. */
+            /** The other brokers removed this broker from the cluster, or it lost contact with a majority. */
             REMOVED,
-            /** The cluster that it had found was gone when it wanted to join. */
+            /** The cluster that the broker had discovered was gone when it tried to join. */
             NOT_JOINED,
-            /** Its disk was full, and it could not go on without writing. */
+            /** The disk was full, and the broker could not continue without writing. */
             OUT_OF_SPACE;
 
-            /** Whether the same broker, started again, has a place in the cluster; once there is room on its disk. */
+            /**
+             * Returns whether the broker can rejoin the cluster after a restart, provided that its disk has free space.
+             */
             public boolean mayStartAgain() {
                 return this == REMOVED || this == NOT_JOINED || this == OUT_OF_SPACE;
             }
@@ -79,10 +81,10 @@ public final class Broker implements AutoCloseable {
     }
 
     /**
-     * Starts a broker. It is not ready yet when this returns: see {@link #whenReady()}.
+     * Starts a broker. The broker is not ready yet when this method returns; see {@link #whenReady()}.
      *
-     * @throws RefusedException if the data directory or a port cannot be had
-     * @throws io.millrace.broker.config.InvalidSettingsException if the settings contradict the data directory
+     * @throws RefusedException if the data directory or a port is unavailable
+     * @throws io.millrace.broker.config.InvalidSettingsException if the settings conflict with the data directory
      */
     public static Broker start(BrokerSettings settings) {
         long startedNanos = System.nanoTime();
@@ -129,7 +131,7 @@ public final class Broker implements AutoCloseable {
         }
     }
 
-    /** When it can serve clients. */
+    /** Returns a stage that completes when the broker can serve clients. */
     public CompletionStage<Void> whenReady() {
         return readiness.whenReady();
     }
@@ -142,7 +144,7 @@ public final class Broker implements AutoCloseable {
         return system;
     }
 
-    /** When it has ended and let go of its directory. */
+    /** Returns a stage that completes when the broker has terminated and released its data directory. */
     public CompletionStage<Ended> whenEnded() {
         return ended.minimalCompletionStage();
     }
@@ -151,11 +153,11 @@ public final class Broker implements AutoCloseable {
         try {
             return ended.get();
         } catch (ExecutionException e) {
-            return new Ended(Ended.Kind.REFUSED, "it ended with " + e.getCause());
+            return new Ended(Ended.Kind.REFUSED, "the broker terminated with " + e.getCause());
         }
     }
 
-    /** Stops it in an orderly way and waits for the end. */
+    /** Shuts the broker down gracefully and waits until it has terminated. */
     @Override
     public void close() {
         CoordinatedShutdown.get(system).runAll(Closed.INSTANCE);
@@ -182,15 +184,15 @@ public final class Broker implements AutoCloseable {
             return new Ended(Ended.Kind.MISCONFIGURED, conflict.why());
         }
         if (reason.isPresent() && reason.get() instanceof OutOfSpace full) {
-            return new Ended(Ended.Kind.OUT_OF_SPACE, "There is no room on the disk: " + full.what());
+            return new Ended(Ended.Kind.OUT_OF_SPACE, "The disk is full: " + full.what());
         }
         if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.actorSystemTerminateReason())) {
-            return new Ended(Ended.Kind.FAILED, "This broker cannot go on after an error, which was logged before");
+            return new Ended(Ended.Kind.FAILED, "This broker cannot continue after a fatal error; see the log above");
         }
         if (Removal.stops(system)) {
             return new Ended(
                     Ended.Kind.REMOVED,
-                    "This broker and others could not reach each other: it is no member of the cluster any more");
+                    "This broker was removed from the cluster because it lost contact with other brokers");
         }
         if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.clusterJoinUnsuccessfulReason())) {
             return new Ended(

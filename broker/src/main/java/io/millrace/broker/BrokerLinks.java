@@ -13,9 +13,13 @@ import java.io.Closeable;
 import java.time.Duration;
 import java.util.function.Supplier;
 
-/** The ports that the broker looks after itself; all others are Akka's. */
+/** The listeners that the broker runs itself. Akka manages all other ports. */
 record BrokerLinks(PeerLinks peers, ClientLinks clients, ConnectionLimits limits) implements Closeable {
-    /** @throws RefusedException if a port cannot be had */
+    /**
+     * Opens the listeners for peers and native clients.
+     *
+     * @throws RefusedException if a port is unavailable
+     */
     static BrokerLinks open(BrokerSettings settings, Supplier<String> clusterId) {
         ConnectionLimits limits =
                 new ConnectionLimits(settings, FileDescriptors.ofProcess().max());

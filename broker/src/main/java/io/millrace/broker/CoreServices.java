@@ -210,7 +210,7 @@ final class CoreServices {
                 LoadReporter.create(
                         settings.brokerId(),
                         ledPartitions,
-                        () -> shared.diskReport().space() != DiskSpace.AMPLE,
+                        () -> shared.diskReport().space() != DiskSpace.NORMAL,
                         controller,
                         settings.leaders().reportInterval(),
                         System::nanoTime),

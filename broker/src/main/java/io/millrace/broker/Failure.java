@@ -13,12 +13,16 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Why a request cannot be answered as wished: one case for each reason of the public API ({@code errors.proto}), with the
- * data that lets the caller act. How it is told is decided elsewhere, once: {@code grpc.Statuses} for gRPC,
- * {@code management.Json} for HTTP.
+ * An error of the public API. There is one case for each reason in {@code errors.proto}, with the data that the caller
+ * needs to react. {@code grpc.GrpcErrors} maps errors to gRPC statuses, and {@code management.Json} maps them to HTTP
+ * responses.
  */
 public sealed interface Failure {
-    /** @param topic as much of what was asked for as a name may have */
+    /**
+     * The topic does not exist.
+     *
+     * @param topic the requested name, truncated to the maximum length of a topic name
+     */
     record UnknownTopic(String topic) implements Failure {
         public UnknownTopic {
             topic = topic.substring(0, Math.min(topic.length(), TopicName.LENGTH_MAX));
@@ -29,7 +33,11 @@ public sealed interface Failure {
 
     record UnknownBroker(int broker) implements Failure {}
 
-    /** @param why of these, those that are about the broker that was to lead */
+    /**
+     * The leadership transfer failed.
+     *
+     * @param why one of the causes that concern the transfer target
+     */
     record LeaderNotTransferred(String topic, int partition, int broker, TransferFailure why) implements Failure {}
 
     record OffsetOutOfRange(String topic, int partition, long offset, long earliest, long latest) implements Failure {}
@@ -40,7 +48,11 @@ public sealed interface Failure {
 
     record CorruptBatch(String problem, int position) implements Failure {}
 
-    /** @param allowed by the topic */
+    /**
+     * The topic does not allow the batch's compression type.
+     *
+     * @param allowed the types that the topic allows
+     */
     record CompressionNotAllowed(Compression compression, CompressionTypes allowed) implements Failure {}
 
     record InvalidRequest(String field, String problem) implements Failure {}
@@ -53,9 +65,9 @@ public sealed interface Failure {
     record InvalidRecord(int index, Failure cause) implements Failure {}
 
     /**
-     * Messages of an atomic request are bad, and told as the first of them.
+     * An atomic request contains invalid messages. It is reported with the error of the first one.
      *
-     * @param bad by their places in the request; at least one
+     * @param bad the errors by message index; never empty
      */
     record MessagesRejected(SortedMap<Integer, Failure> bad) implements Failure {
         public MessagesRejected {
@@ -71,10 +83,10 @@ public sealed interface Failure {
 
     record InvalidPartitions(int partitions, int limit) implements Failure {}
 
-    /** Never possible: not a positive number. */
+    /** The replication factor is not positive. */
     record InvalidReplicationFactor(int replicationFactor, int brokers) implements Failure {}
 
-    /** Not possible now: more than there are brokers. */
+    /** The replication factor exceeds the current number of brokers. */
     record TooFewBrokers(int replicationFactor, int brokers) implements Failure {}
 
     record TopicAlreadyExists(String topic) implements Failure {}
@@ -84,6 +96,8 @@ public sealed interface Failure {
     record VoterChangeRefused(String problem) implements Failure {}
 
     /**
+     * The request was sent to the wrong cluster.
+     *
      * @param expected the cluster that the request was meant for
      * @param actual this broker's cluster
      */
@@ -99,30 +113,46 @@ public sealed interface Failure {
 
     record DuplicateTooOld(String topic, int partition, long producerId, int sequence) implements Failure {}
 
-    /** @param leaderAddress host:port, known only if the leader is */
+    /**
+     * The request did not reach a leader of the partition.
+     *
+     * @param leaderAddress host:port, present only if the leader is known
+     */
     record NoLeader(String topic, int partition, OptionalInt leader, Optional<String> leaderAddress)
             implements Failure {}
 
-    /** @param partition empty for a change of the topic itself */
+    /**
+     * The operation may or may not have taken effect.
+     *
+     * @param partition empty for a change to the topic itself
+     */
     record OutcomeUnknown(String topic, OptionalInt partition, String problem) implements Failure {}
 
-    /** @param limit what is full, for people */
+    /**
+     * A resource limit has been reached.
+     *
+     * @param limit a human-readable name of the exhausted resource
+     */
     record Overloaded(String limit, long limitBytes) implements Failure {}
 
     record ControllerUnavailable(String problem) implements Failure {}
 
     record BrokerNotReady(List<String> missing) implements Failure {
-        public static final BrokerNotReady STOPPING = new BrokerNotReady(List.of("it is being stopped"));
+        public static final BrokerNotReady STOPPING = new BrokerNotReady(List.of("it is shutting down"));
 
         public BrokerNotReady {
             missing = List.copyOf(missing);
         }
     }
 
-    /** The broker of the partition's leader keeps what is left of its disk in reserve. */
+    /** The free disk space of the partition leader's broker is down to the reserve. */
     record DiskFull(String topic, int partition) implements Failure {}
 
-    /** @param inSync members of the partition, its leader among them, that have what is committed and answer */
+    /**
+     * The partition has too few in-sync replicas.
+     *
+     * @param inSync the number of replicas, including the leader, that respond and have all committed records
+     */
     record NotEnoughReplicas(String topic, int partition, int inSync, int required) implements Failure {}
 
     record ReplicaFailed(String topic, int partition, String problem) implements Failure {}
@@ -135,21 +165,33 @@ public sealed interface Failure {
 
     record FencedMemberEpoch(String group, String memberId, long memberEpoch, long currentEpoch) implements Failure {}
 
-    /** @param memberId of the one that has it */
+    /**
+     * Another member uses the instance id.
+     *
+     * @param memberId the member that holds the instance id
+     */
     record InstanceIdInUse(String group, String instanceId, String memberId) implements Failure {}
 
     record GroupNotEmpty(String group, int members) implements Failure {}
 
     record PartitionNotOwned(String group, String memberId, String topic, int partition) implements Failure {}
 
-    /** @param latest the offset that the next record will get */
+    /**
+     * The offset is beyond the end of the log.
+     *
+     * @param latest the offset that the next record will get
+     */
     record OffsetBeyondLogEnd(String topic, int partition, long offset, long latest) implements Failure {}
 
     record CoordinatorUnavailable(String problem) implements Failure {}
 
     record GroupFull(String group, int limit) implements Failure {}
 
-    /** @param limit of one coordinator */
+    /**
+     * The coordinator cannot hold another group.
+     *
+     * @param limit the maximum number of groups per coordinator
+     */
     record TooManyGroups(String group, int limit) implements Failure {}
 
     record InternalFault(String incident) implements Failure {}

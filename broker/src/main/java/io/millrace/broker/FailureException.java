@@ -2,7 +2,10 @@ package io.millrace.broker;
 
 import java.util.concurrent.CompletionException;
 
-/** Carries a {@link Failure} through futures and streams. An expected event: it has no stack trace. */
+/**
+ * An exception that carries an {@link Failure} through futures and streams. It has no stack trace, because API errors
+ * are expected.
+ */
 public final class FailureException extends RuntimeException {
     private final transient Failure failure;
 
@@ -15,7 +18,7 @@ public final class FailureException extends RuntimeException {
         return failure;
     }
 
-    /** What {@code CompletionStage}s wrapped, without the wrapping. */
+    /** Returns the cause inside any {@code CompletionException} wrappers. */
     public static Throwable unwrap(Throwable thrown) {
         Throwable cause = thrown;
         while (cause instanceof CompletionException && cause.getCause() != null) {

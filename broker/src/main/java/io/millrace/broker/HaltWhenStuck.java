@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
-/** Bounds an orderly stop: a process that was told to end ends, even if part of it hangs. */
+/** A watchdog that bounds the duration of a graceful shutdown, so that the process exits even if a component hangs. */
 final class HaltWhenStuck {
     private final Duration timeout;
     private volatile @Nullable Broker current;
@@ -18,7 +18,7 @@ final class HaltWhenStuck {
         this.timeout = timeout;
     }
 
-    /** For the life of the process. */
+    /** Installs the watchdog for the lifetime of the process. */
     static HaltWhenStuck install(Duration timeout) {
         HaltWhenStuck installed = new HaltWhenStuck(timeout);
         Runtime.getRuntime()
@@ -26,7 +26,7 @@ final class HaltWhenStuck {
         return installed;
     }
 
-    /** From now on it is about this broker. */
+    /** Makes this broker the one that is watched. */
     void watch(Broker broker) {
         current = broker;
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(broker.system());
@@ -39,7 +39,7 @@ final class HaltWhenStuck {
         });
     }
 
-    /** Sleeps while no broker runs. A signal to stop during this time counts as an orderly stop. */
+    /** Sleeps while no broker runs. A stop signal during this time counts as a graceful shutdown. */
     void sleepBeforeRestart(Duration delay) throws InterruptedException {
         betweenRuns = true;
         try {
@@ -50,9 +50,9 @@ final class HaltWhenStuck {
     }
 
     /**
-     * Makes the exit code of a process that was told to stop, and did, 0: the JVM's own is 143 after SIGTERM, which is that of a
-     * process that died of it. A shutdown hook is the last that can say so, and the log's last line is its as well: by now nobody else
-     * has anything to say.
+     * Sets the exit code to 0 after a graceful shutdown. After SIGTERM the JVM would exit with 143, which looks like a
+     * killed process. A shutdown hook is the last place where the code can be changed. The hook also writes the last
+     * log line, because all other components have stopped by then.
      */
     private void endWithZeroAfterAnOrderlyStop() {
         Broker broker = current;
@@ -70,8 +70,7 @@ final class HaltWhenStuck {
         try {
             var unused = broker.whenEnded().toCompletableFuture().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (Exception e) {
-            System.err.println("millrace: the orderly stop took longer than " + timeout.toMillis()
-                    + " ms (millrace.shutdown-timeout); ending now, which loses nothing that was acknowledged");
+            System.err.println("millrace: the graceful shutdown took longer than " + timeout.toMillis() + " ms (millrace.shutdown-timeout); halting now. No acknowledged records are lost");
             Runtime.getRuntime().halt(Main.EXIT_REFUSED);
         }
     }

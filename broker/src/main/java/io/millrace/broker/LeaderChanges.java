@@ -12,7 +12,7 @@ import java.util.OptionalInt;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
-/** Asks the controller, wherever it runs, to move leadership, and says what became of it. */
+/** A client that sends leadership transfer and leader rebalance requests to the active controller. */
 public final class LeaderChanges {
     private final ActorSystem<?> system;
     private final ActorRef<ControllerCommand> controller;
@@ -22,13 +22,16 @@ public final class LeaderChanges {
         this.controller = controller;
     }
 
-    /** Completed when that broker leads; fails with a {@link FailureException}. */
+    /**
+     * Transfers a partition's leadership. Completes when the given broker is the leader, or fails with an
+     * {@link FailureException}.
+     */
     public CompletionStage<Void> transfer(String topic, int partition, int broker, Duration timeout) {
         return ask(
                         replyTo -> new ControllerCommand.TransferLeader(topic, partition, broker, replyTo),
                         timeout,
                         new Failure.OutcomeUnknown(
-                                topic, OptionalInt.of(partition), "the controller has not answered in time"))
+                                topic, OptionalInt.of(partition), "the controller did not respond in time"))
                 .thenAccept(reply -> {
                     if (!(reply instanceof ControllerReply.LeaderTransferred)) {
                         throw failureOf(reply).asException();
@@ -36,12 +39,15 @@ public final class LeaderChanges {
                 });
     }
 
-    /** What is begun, or would be; fails with a {@link FailureException}. */
+    /**
+     * Rebalances the leaders. Returns the transfers that were started, or would be in a dry run, or fails with an
+     * {@link FailureException}.
+     */
     public CompletionStage<ControllerReply.LeadersPlanned> rebalance(boolean dryRun, Duration timeout) {
         return ask(
                         replyTo -> new ControllerCommand.RebalanceLeaders(dryRun, replyTo),
                         timeout,
-                        new Failure.ControllerUnavailable("the controller does not answer"))
+                        new Failure.ControllerUnavailable("the controller is not responding"))
                 .thenApply(reply -> {
                     if (reply instanceof ControllerReply.LeadersPlanned planned) {
                         return planned;
@@ -65,7 +71,7 @@ public final class LeaderChanges {
     private static Failure failureOf(ControllerReply reply) {
         if (reply instanceof ControllerReply.LeaderNotTransferred r && r.why() == TransferFailure.NO_LEADER) {
             return new Failure.NoLeader(r.topic(), r.partition(), OptionalInt.empty(), Optional.empty());
-        } else if (reply instanceof ControllerReply.LeaderNotTransferred r && r.why() == TransferFailure.NO_ANSWER) {
+        } else if (reply instanceof ControllerReply.LeaderNotTransferred r && r.why() == TransferFailure.NO_RESPONSE) {
             return new Failure.OutcomeUnknown(
                     r.topic(), OptionalInt.of(r.partition()), r.why().text());
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {

@@ -15,12 +15,17 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Directories of replicas whose topic was deleted, or that were moved to other brokers, while this broker was away.
+ * Cleanup of the directories of replicas that were deleted or reassigned while this broker was down.
  *
- * <p>Deleting the wrong one would lose acknowledged records, so: only a name that a replica's directory has, or had
- * before its log was found damaged; only a topic whose
- * creation this broker's metadata has seen, since a topic's id is the index of the metadata entry that created it; and only
- * if that metadata does not have the topic, or has this partition of it on other brokers alone.
+ * <p>Deleting the wrong directory would lose acknowledged records. A directory is therefore deleted only if all of
+ * these hold:
+ *
+ * <ul>
+ *   <li>Its name is that of a replica directory, or of one that was set aside because its log was corrupt.
+ *   <li>This broker's metadata has seen the topic's creation. A topic id is the index of the metadata entry that
+ *       created the topic.
+ *   <li>The metadata no longer has the topic, or assigns the partition only to other brokers.
+ * </ul>
  */
 final class LeftoverDirectories {
     private final Path root;
@@ -32,10 +37,12 @@ final class LeftoverDirectories {
     }
 
     /**
-     * How many were deleted. Blocks.
+     * Deletes the orphaned directories and returns their number. Blocks.
      *
-     * @param metadata as it is at the moment: while others are deleted, a replica may be given back to this broker
-     * @param toEnd told before each: it may run, since its leader counted on it when this broker knew only yesterday's metadata
+     * @param metadata supplies the current metadata, because a replica may be reassigned to this broker during the
+     *     cleanup
+     * @param stopReplica called before each deletion; the replica may be running, because its leader may have contacted
+     *     it while this broker's metadata was stale
      */
     int delete(Supplier<ClusterMetadata> metadata, Consumer<ReplicaId> toEnd) throws IOException {
         if (!Files.isDirectory(root)) {
@@ -50,7 +57,8 @@ final class LeftoverDirectories {
             Optional<ReplicaId> leftover = idOf(directory).filter(id -> isLeftover(id, metadata.get()));
             if (leftover.isPresent()) {
                 toEnd.accept(leftover.get());
-                SegmentedLog.delete(FileStorage.in(directory)); // what is left of it after a crash is no log
+                // a crash in here leaves nothing that looks like a valid log
+                SegmentedLog.delete(FileStorage.in(directory));
                 deleted++;
             }
         }
@@ -74,7 +82,7 @@ final class LeftoverDirectories {
         try {
             return Optional.of(ReplicaId.parse(group + "@" + brokerId));
         } catch (IllegalArgumentException e) {
-            return Optional.empty(); // Not a replica's: somebody else's business.
+            return Optional.empty(); // Not a replica directory, so leave it alone.
         }
     }
 }

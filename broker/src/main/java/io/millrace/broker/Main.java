@@ -23,11 +23,11 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * The broker process.
+ * The entry point of the broker process.
  *
- * <p>Exit codes: 0 after an orderly stop; 1 if it must not or cannot run here, or cannot go on (the reason is on standard error); 2 if the command
- * line or the configuration is wrong. A broker that the cluster has removed is started again, in this process,
- * with a {@link RestartBackoff}.
+ * <p>The exit code is 0 after a graceful shutdown, 1 if the broker refuses to start or fails (the reason is on standard
+ * error), and 2 if the command line or the configuration is invalid. A broker that was removed from the cluster
+ * restarts within this process, with a {@link RestartBackoff}.
  */
 @Command(
         name = "millrace broker start",
@@ -35,8 +35,7 @@ import picocli.CommandLine.Option;
         sortOptions = false,
         footer = {
             "",
-            "Settings come from, the last one winning: built-in defaults, FILE, the environment"
-                    + " (millrace.cluster.port is MILLRACE_CLUSTER_PORT), -Dkey=value, 'millrace broker config set'.",
+            "Settings are read in this order, and later sources override earlier ones: built-in defaults," + " FILE, the environment (millrace.cluster.port is MILLRACE_CLUSTER_PORT), -Dkey=value," + " 'millrace broker config set'.",
             "",
             "'millrace broker --help' lists the commands that manage running brokers."
         })
@@ -49,50 +48,46 @@ public final class Main implements Callable<Integer> {
     @Option(
             names = {"-c", "--config"},
             paramLabel = "FILE",
-            description = "Settings in HOCON: millrace { broker-id = 1, ... }.")
+            description = "Configuration file in HOCON format: millrace { broker-id = 1, ... }.")
     private @Nullable Path file;
 
-    @Option(names = "-D", paramLabel = "KEY=VALUE", description = "One setting, for example -Dmillrace.broker-id=2.")
+    @Option(names = "-D", paramLabel = "KEY=VALUE", description = "Override a setting, for example -Dmillrace.broker-id=2.")
     private Map<String, String> overrides = new LinkedHashMap<>();
 
-    @Option(names = "--check-config", description = "Check the settings and exit.")
+    @Option(names = "--check-config", description = "Validate the configuration and exit.")
     private boolean checkOnly;
 
     @Option(
             names = {"-h", "--help"},
             usageHelp = true,
             description = "Show this help and exit.")
-    @SuppressWarnings("UnusedVariable") // picocli looks at it.
+    @SuppressWarnings("UnusedVariable") // Read by picocli.
     private boolean help;
 
     private Main() {}
 
-    /** For {@code bin/millrace broker start}. */
+    /** Runs {@code bin/millrace broker start}. */
     public static void main(String[] arguments) {
         int exitCode = run(arguments, System.err);
-        // Needed although nothing else runs: a thread that is not a daemon must not keep a broker alive that is none
-        // any more.
+        // Exit explicitly, so that a stray non-daemon thread cannot keep the process alive.
         System.exit(exitCode);
     }
 
     static int run(String[] arguments, PrintStream errors) {
         CommandLine commandLine = new CommandLine(new Main());
-        // In one line, as all other mistakes; the whole help would hide it.
+        // Print one line, as for other errors. The full help text would bury the message.
         commandLine.setParameterExceptionHandler((thrown, given) -> {
             String what = thrown instanceof CommandLine.UnmatchedArgumentException unmatched
                             && !unmatched.isUnknownOption()
                             && !unmatched.getUnmatched().isEmpty()
-                    ? "'" + unmatched.getUnmatched().get(0) + "' is not an option; a file is named by --config"
+                    ? "'" + unmatched.getUnmatched().get(0) + "' is not an option; use --config to specify a file"
                     : thrown.getMessage();
             errors.println("millrace: " + what + "; see 'millrace broker start --help'");
             return EXIT_CONFIGURATION;
         });
         commandLine.setExecutionExceptionHandler((thrown, command, parsed) -> {
             if (thrown instanceof InvalidSettingsException invalid) {
-                errors.println("millrace: the configuration has "
-                        + (invalid.problems().size() == 1
-                                ? "a mistake:"
-                                : invalid.problems().size() + " mistakes:"));
+                errors.println("millrace: the configuration has " + (invalid.problems().size() == 1 ? "an error:" : invalid.problems().size() + " errors:"));
                 invalid.problems().forEach(problem -> errors.println("  " + problem));
                 return EXIT_CONFIGURATION;
             }
@@ -135,9 +130,9 @@ public final class Main implements Callable<Integer> {
                 if (!hasRun) {
                     throw e;
                 }
-                // It was possible before: the network may be away, and names with it.
+                // An earlier start succeeded, so this may be a temporary network or DNS outage.
                 Duration delay = backoff.next(Duration.ZERO);
-                LOG.warn("{}; trying again in {} s", e.getMessage(), delay.toSeconds());
+                LOG.warn("{}; retrying in {} s", e.getMessage(), delay.toSeconds());
                 halting.sleepBeforeRestart(delay);
                 continue;
             }
@@ -149,7 +144,7 @@ public final class Main implements Callable<Integer> {
                 return ended.kind() == Broker.Ended.Kind.MISCONFIGURED ? EXIT_CONFIGURATION : EXIT_REFUSED;
             }
             Duration delay = backoff.next(readyFor);
-            LOG.warn("{}; starting again in {} s", ended.reason(), delay.toSeconds());
+            LOG.warn("{}; restarting in {} s", ended.reason(), delay.toSeconds());
             halting.sleepBeforeRestart(delay);
             if (ended.kind() == Broker.Ended.Kind.OUT_OF_SPACE) {
                 RoomOnDisk.await(settings.dataDir(), settings.diskReserve());

@@ -11,7 +11,10 @@ import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Says which setting names a port that is taken, before Akka would say it with a stack trace, one port at a time. */
+/**
+ * A startup check that reports all unavailable ports together with their settings. Akka would report only the first
+ * one, with a stack trace.
+ */
 final class PortCheck {
     private PortCheck() {}
 
@@ -39,11 +42,11 @@ final class PortCheck {
         String setting = hostSetting;
         try {
             InetAddress host = InetAddress.getByName(address.host());
-            listenBriefly(host, 0); // fails if the address is not one of this machine's
+            listenBriefly(host, 0); // fails if the address is not local
             setting = portSetting;
             listenBriefly(host, address.port());
         } catch (UnknownHostException e) {
-            problems.add(hostSetting + ": '" + address.host() + "' is not a host that can be found");
+            problems.add(hostSetting + ": cannot resolve host '" + address.host() + "'");
         } catch (IOException e) {
             problems.add(setting + ": cannot listen on " + address + ": " + e.getMessage());
         }
@@ -51,7 +54,7 @@ final class PortCheck {
 
     private static void listenBriefly(InetAddress host, int port) throws IOException {
         try (ServerSocket socket = new ServerSocket()) {
-            // As the real listeners do: connections of a broker just stopped do not count.
+            // Like the real listeners, ignore connections in TIME_WAIT from a previous run.
             socket.setReuseAddress(true);
             socket.bind(new InetSocketAddress(host, port));
         }

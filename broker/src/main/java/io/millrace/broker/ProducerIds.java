@@ -14,28 +14,31 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives away producer ids, each once in the life of the cluster. The controller allocates them in blocks, one block to one
- * broker, so that most are given without asking; what a broker had left when it stopped is never used. Each has random
- * bits behind it: partitions take any id that begins with sequence 0, so one that a client makes up must not be given to another later,
- * whose first batches would pass for repetitions.
+ * An allocator of producer ids that are unique for the lifetime of the cluster.
+ *
+ * <p>The controller allocates ids to each broker in blocks, so most requests need no round trip. The rest of a block is
+ * discarded when the broker stops.
+ *
+ * <p>The low bits of each id are random. A partition accepts any id that starts with sequence 0. If an id invented by
+ * one client were later issued to another, that client's first batches would be dropped as duplicates.
  *
  * <p>Thread-safe.
  */
 public final class ProducerIds {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
-    /** The controller answers so much before the asker gives up, since an answer says more than silence. */
+    /** How much earlier the controller times out than the caller, so that the caller gets a specific error. */
     private static final Duration MARGIN = Duration.ofMillis(500);
 
     private static final int RANDOM_BITS = 20;
 
-    /** Ids from {@code firstId} on. */
+    /** A range of {@code count} ids that starts at {@code firstId}. */
     record Block(long firstId, int count) {}
 
     private final Supplier<CompletionStage<Block>> allocation;
     private final RandomGenerator random;
     private long next;
     private long end;
-    /** Completes when there is a new block; null unless one is asked for. */
+    /** Completes when a new block arrives. Null if no allocation is in flight. */
     private @Nullable CompletableFuture<Void> refill;
 
     public ProducerIds(ActorSystem<?> system, ActorRef<ControllerCommand> controller, int brokerId) {
@@ -47,7 +50,10 @@ public final class ProducerIds {
         this.random = random;
     }
 
-    /** An id that nobody has or had; fails with a {@link FailureException} if there is none here and the controller is away. */
+    /**
+     * Returns an unused id. Fails with an {@link FailureException} if the block is exhausted and the controller is
+     * unavailable.
+     */
     public CompletionStage<Long> next() {
         CompletableFuture<Void> awaited;
         boolean mine = false;
@@ -98,11 +104,11 @@ public final class ProducerIds {
                     if (reply instanceof ControllerReply.ProducerIdsAllocated ids) {
                         return new Block(ids.firstId(), ids.count());
                     }
-                    // Whatever became of it: asking again costs some ids at most.
+                    // A retry is safe whatever the outcome was. At worst it wastes a block.
                     throw new Failure.ControllerUnavailable(
                                     reply instanceof ControllerReply.Unavailable unavailable
                                             ? unavailable.problem()
-                                            : "the controller has allocated no producer ids in time")
+                                            : "the controller did not allocate producer ids in time")
                             .asException();
                 });
     }

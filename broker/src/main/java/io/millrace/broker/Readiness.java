@@ -7,12 +7,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** What this broker still needs before it can serve. For any thread. */
+/** The conditions that this broker must meet before it can serve clients. Thread-safe. */
 public final class Readiness {
-    /** In the order in which they usually come. */
+    /** A readiness condition. The constants are in the order in which they are usually met. */
     public enum Condition {
         JOINED("it has not joined the cluster"),
-        METADATA("it does not know the cluster's metadata"),
+        METADATA("it has not loaded the cluster metadata"),
         REGISTERED("the controller has not registered it"),
         SERVING("the client port is not open");
 
@@ -37,12 +37,12 @@ public final class Readiness {
         }
     }
 
-    /** An orderly stop has begun. */
+    /** Marks the broker as not ready, because a graceful shutdown has started. */
     public void stopServing() {
         met.remove(Condition.SERVING);
     }
 
-    /** Empty if this broker can serve. */
+    /** Returns the unmet conditions. The list is empty if the broker is ready. */
     public List<Condition> missing() {
         synchronized (met) {
             return EnumSet.complementOf(met.isEmpty() ? EnumSet.noneOf(Condition.class) : EnumSet.copyOf(met)).stream()
@@ -54,12 +54,16 @@ public final class Readiness {
         return missing().isEmpty();
     }
 
-    /** When everything was there for the first time. */
+    /** Returns a stage that completes when all conditions are met for the first time. */
     public CompletionStage<Void> whenReady() {
         return ready.minimalCompletionStage();
     }
 
-    /** @throws FailureException if this is not met, with all that is missing */
+    /**
+     * Checks that a condition is met.
+     *
+     * @throws FailureException if it is not; the error lists all unmet conditions
+     */
     public void require(Condition condition) {
         if (!met.contains(condition)) {
             throw new Failure.BrokerNotReady(

@@ -14,16 +14,19 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * Introduces this broker to the controller, again and again until it is registered or told that it must not be.
+ * An actor that registers this broker with the controller, and retries until the registration is accepted or refused.
  *
- * <p>At the start there may be no controller, no majority of the metadata group, or an earlier life of this very broker that
- * the cluster has not yet let go of: all of these pass.
+ * <p>Some failures are temporary at startup: there may be no controller or no metadata quorum, or the cluster may still
+ * list the previous incarnation of this broker.
  */
 final class Registrar extends AbstractBehavior<Registrar.Command> {
     private static final Duration ATTEMPT_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration RETRY_MIN = Duration.ofMillis(100);
     private static final Duration RETRY_MAX = Duration.ofSeconds(2);
-    /** A broker that was killed and restarted at once: its earlier member may be Up until it is found out. */
+    /**
+     * How long to retry while the broker id is in use. After a crash and an immediate restart, the previous incarnation
+     * may stay Up until its failure is detected.
+     */
     private static final Duration TAKEN_FOR_GOOD_AFTER = Duration.ofSeconds(20);
 
     sealed interface Command {}
@@ -38,10 +41,14 @@ final class Registrar extends AbstractBehavior<Registrar.Command> {
         INSTANCE
     }
 
-    /** How it ended. */
+    /** The result of the registration. */
     sealed interface Outcome {}
 
-    /** @param index of the metadata by which it is */
+    /**
+     * The broker is registered.
+     *
+     * @param index the metadata log index that includes the registration
+     */
     record Registered(long index) implements Outcome {}
 
     /**
@@ -51,7 +58,7 @@ final class Registrar extends AbstractBehavior<Registrar.Command> {
      */
     record Refused(String why, boolean permanent) implements Outcome {}
 
-    /** Makes a request that is to be answered there. */
+    /** A factory for registration requests. */
     interface Introduction {
         ControllerCommand to(long timeoutMillis, ActorRef<ControllerReply> replyTo);
     }
@@ -90,7 +97,7 @@ final class Registrar extends AbstractBehavior<Registrar.Command> {
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
                 .onMessageEquals(Attempt.INSTANCE, this::onAttempt)
-                .onMessageEquals(NoAnswer.INSTANCE, () -> tryAgain("the controller does not answer"))
+                .onMessageEquals(NoAnswer.INSTANCE, () -> tryAgain("the controller is not responding"))
                 .onMessage(Replied.class, this::onReplied)
                 .build();
     }
@@ -113,18 +120,18 @@ final class Registrar extends AbstractBehavior<Registrar.Command> {
         } else if (reply instanceof ControllerReply.BrokerIdTaken taken) {
             return onIdTaken(taken);
         } else if (reply instanceof ControllerReply.InvalidRequest invalid) {
-            return refuse("the controller does not accept this broker: " + invalid.problem());
+            return refuse("the controller rejected this broker: " + invalid.problem());
         } else if (reply instanceof ControllerReply.Unavailable unavailable) {
             return tryAgain(unavailable.problem());
         } else {
-            return tryAgain("the controller could not decide");
+            return tryAgain("the outcome of the registration is unknown");
         }
     }
 
     private Behavior<Command> onIdTaken(ControllerReply.BrokerIdTaken taken) {
         String problem = "broker id " + taken.brokerId() + " is used by another broker, at " + taken.by();
         if (waitedForId.compareTo(TAKEN_FOR_GOOD_AFTER) >= 0) {
-            listener.tell(new Refused(problem + ": set millrace.broker-id to a number of its own", false));
+            listener.tell(new Refused(problem + ": set millrace.broker-id to a unique number", false));
             return Behaviors.stopped();
         }
         waitedForId = waitedForId.plus(retryDelay);

@@ -36,20 +36,20 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 
 /**
- * Makes the replicas that run here be those that the metadata gives this broker, now or as the target of a move; tells them who
- * shall hold their partition, and the controller which of those that lead here are where they were to go: again and again, until the
- * metadata says so (decision 018).
+ * An actor that keeps the local replicas in line with the metadata, including replicas that are the target of a
+ * reassignment. It sends each replica its target replica set. It also reports the reassignments that local leaders have
+ * completed to the controller, and repeats the report until the metadata reflects it (decision 018).
  *
- * <p>Acts only on metadata that has caught up: what is older may lack a topic whose records are here, or still have one that is
- * gone.
+ * <p>It acts only on metadata that has caught up. Stale metadata may lack a topic whose records are stored here, or
+ * still contain a deleted one.
  */
 final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
-    /** Until this broker itself is an Up member, nothing reaches its replicas. */
+    /** The delay before resending. Replicas are unreachable until this broker is an Up member. */
     private static final Duration RETRY_AFTER = Duration.ofMillis(50);
 
     private static final Duration TELL_AGAIN_EVERY = Duration.ofSeconds(5);
 
-    /** Several moves that are done at about the same time are told at once. */
+    /** The delay that batches reassignments which complete at about the same time. */
     private static final Duration REPORT_AFTER = Duration.ofMillis(50);
 
     private static final Duration REPORT_AGAIN_AFTER = Duration.ofSeconds(1);
@@ -93,34 +93,37 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
     private final LeftoverDirectories leftovers;
     private final Executor blocking;
 
-    /** As it was looked at last. */
+    /** The default retention at the last update. */
     private Retention retentionKnown;
-    /** As they were looked at last, by name. */
+    /** The topics at the last update, by name. */
     private NavigableMap<String, TopicMetadata> topics = new TreeMap<>();
 
     private final Set<ReplicaId> assigned = new HashSet<>();
-    /** Assigned, and not told to open yet. */
+    /** Assigned replicas that have not been sent {@code Open} yet. */
     private final Set<ReplicaId> toOpen = new LinkedHashSet<>();
-    /** Who shall hold the partition, where that is not told yet. */
+    /** Target replica sets that have not been sent to the replicas yet. */
     private final Map<ReplicaId, PartitionControl.Reassign> toTell = new LinkedHashMap<>();
     /**
-     * Of those, and of those that know, what is under way. They are told again and again: a replica that comes back to a broker which is
-     * just deleting it may be started by its leader's next message, and not by ours, which went down with the old one.
+     * All reassignments in progress, sent or not. They are resent periodically. If a replica is reassigned back to a
+     * broker that is still deleting it, our message is lost with the old actor, and the leader's next message starts
+     * the new one.
      */
     private final Map<ReplicaId, PartitionControl.Reassign> underWay = new LinkedHashMap<>();
-    /** What the controller has yet to hear. */
+    /** Completed reassignments that the controller has not committed yet. */
     private final Map<ReplicaId, MetadataCommand.PartitionReassigned> done = new LinkedHashMap<>();
 
-    /** Running, perhaps with settings that its topic does not have any more. */
+    /** Running replicas whose topic settings may have changed. */
     private final Set<ReplicaId> toReconfigure = new LinkedHashSet<>();
 
     private boolean sweeping;
     private boolean swept;
 
     /**
-     * @param retention of topics that have none of their own, as it is now
-     * @param replicaRoot where the replicas have their directories
-     * @param blocking for deleting files
+     * Creates the behavior.
+     *
+     * @param retention supplies the current default retention, for topics that set none
+     * @param replicaRoot the parent of the replica directories
+     * @param blocking the executor for file deletion
      */
     static Behavior<Command> create(
             int brokerId,
@@ -194,7 +197,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
             if (now == null || now.id() != topic.id()) {
                 gone.add(topic.id());
                 for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                    delete(replicaOf(topic, partition), "its topic is gone");
+                    delete(replicaOf(topic, partition), "its topic was deleted");
                 }
             }
         }
@@ -203,7 +206,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         }
         for (TopicMetadata topic : topics.values()) {
             TopicMetadata known = before.get(topic.name());
-            if (!topic.equals(known)) { // cheap: what has not changed is the same object
+            if (!topic.equals(known)) { // cheap, because an unchanged topic is the same object
                 take(topic, Optional.ofNullable(known).filter(earlier -> earlier.id() == topic.id()));
             }
         }
@@ -229,7 +232,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
             boolean isKnown = assigned.contains(replica)
                     && before.flatMap(known -> known.reassignment(number)).equals(reassignment);
             if (!topic.isOn(brokerId, partition) && !isHereAgain(topic, partition)) {
-                delete(replica, "its partition is on other brokers now");
+                delete(replica, "its partition was reassigned to other brokers");
             } else if (assigned.add(replica)) {
                 toOpen.add(replica);
             } else if (isAltered && !toOpen.contains(replica)) {
@@ -248,7 +251,10 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         }
     }
 
-    /** This may be news of yesterday, and whoever leads may count on the replica again. */
+    /**
+     * Checks the latest metadata. The update being processed may be stale, and the leader may already rely on this
+     * replica again.
+     */
     private boolean isHereAgain(TopicMetadata topic, int partition) {
         return view.current()
                 .topic(topic.name())
@@ -279,7 +285,10 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         return this;
     }
 
-    /** Not while directories are deleted: one of them may be that of a replica that is given to this broker again. */
+    /**
+     * Sends the pending commands, unless the directory cleanup is running. The cleanup might be deleting the directory
+     * of a replica that has just been reassigned to this broker.
+     */
     private void tell() {
         if (sweeping) {
             return;
@@ -292,7 +301,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         }
     }
 
-    // Moves that are done.
+    // Completed reassignments.
 
     private Behavior<Command> onRelocated(Relocated message) {
         ReplicaId replica = message.replica.replica();
@@ -320,7 +329,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         return this;
     }
 
-    // What was left here while this broker was away.
+    // Cleanup of replicas that were removed while this broker was down.
 
     private void sweep() {
         sweeping = true;
@@ -342,7 +351,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
         if (message.deleted() > 0) {
             getContext()
                     .getLog()
-                    .info("Deleted {} directories of replicas that are not here any more", message.deleted());
+                    .info("Deleted {} orphaned replica directories", message.deleted());
         }
         sweeping = false;
         tell();
@@ -352,7 +361,7 @@ final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
     private Behavior<Command> onSweepFailed(SweepFailed message) {
         getContext()
                 .getLog()
-                .warn("Cannot delete all directories of replicas that are not here any more", message.cause());
+                .warn("Failed to delete some orphaned replica directories", message.cause());
         sweeping = false;
         tell();
         return this;

@@ -38,11 +38,14 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Which behaviour a replica of this broker has – records or metadata – and the way to all replicas, by sharding. */
+/**
+ * The factory and router for replicas. It creates the behavior of each local replica, either a partition or the
+ * metadata, and routes messages to all replicas through sharding.
+ */
 final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
     static final long GROUPS_SEGMENT_BYTES = 4 << 20;
     private static final int METADATA_PROPOSALS_MAX = 1_000;
-    /** In a log of the metadata that is as long as it may be: it is shortened by whole segments. */
+    /** The number of segments in a metadata log of maximum size. The log is truncated by whole segments. */
     private static final int METADATA_SEGMENTS = 4;
 
     private final BrokerSettings settings;
@@ -51,7 +54,7 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
     private final MetadataView view;
     private final BrokerLiveness liveness;
     private final ActorRef<LeaderObserved> observer;
-    /** Replicas need the way to each other, and sharding needs replicas: so this is set once both are there. */
+    /** Set after construction, because replicas and sharding depend on each other. */
     private volatile @Nullable ReplicaSharding sharding;
 
     Replicas(
@@ -78,7 +81,7 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
         return ready != null && ready.tell(to, message);
     }
 
-    /** If the setting {@code follower-read} allows it. */
+    /** Sends a command to the local replica, if the setting {@code follower-read} allows it. */
     @Override
     public boolean tell(PartitionTarget partition, PartitionCommand command) {
         ReplicaId id =
@@ -103,7 +106,7 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
         return view.current()
                 .topic(id.topic())
                 .filter(topic -> topic.id() == id.topicId() && isHere(topic, id) && isInUse())
-                // Who is told that he is the only one believes it: that must not be news of yesterday.
+                // Start a sole replica only from current metadata, because it will elect itself.
                 .filter(topic -> view.caughtUp() || others(topic, id) > 0)
                 .map(topic -> PartitionActor.create(
                         () -> spec(id, latest(topic)),
@@ -112,7 +115,10 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
                         observer));
     }
 
-    /** Where there is none, the replica ends soon. */
+    /**
+     * Returns the latest metadata of the topic, or the argument if the topic was deleted. In that case the replica
+     * stops soon.
+     */
     private TopicMetadata latest(TopicMetadata topic) {
         return view.current()
                 .topic(topic.name())
@@ -120,7 +126,10 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
                 .orElse(topic);
     }
 
-    /** The log of groups is read as a whole by each new coordinator: it is kept short, and so are its segments. */
+    /**
+     * Returns the context for a topic. The groups log gets small segments, so that it can be kept short: each new
+     * coordinator reads all of it.
+     */
     private static ReplicaContext contextOf(TopicMetadata topic, ReplicaContext context) {
         return topic.name().equals(TopicName.GROUPS)
                 ? context.withLog(context.log()
@@ -135,8 +144,8 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
         return new ReplicaSpec(
                 id,
                 topic.founders(id.partition()),
-                // Who was moved here, and away again, has in its journal what it promised: it is not told from others
-                // by this.
+                // This also holds for a replica that was reassigned away and back. That is safe, because its journal
+                // still has its hard state.
                 topic.founders(id.partition()).contains(id.brokerId())
                         && topic.replicas(id.partition()).contains(id.brokerId())
                         && topic.createdAt(id.partition()) > directory.registeredAt(),
@@ -155,7 +164,10 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
                 .count();
     }
 
-    /** Not a directory that the cluster does not know yet, nor one in whose place it knows another. */
+    /**
+     * Returns whether the data directory is registered, and the metadata does not list a different directory for this
+     * broker.
+     */
     private boolean isInUse() {
         return directory.isRegistered()
                 && view.current()
@@ -175,7 +187,7 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
         ReplicaContext smallSegments = context.withLog(context.log().withSegmentBytes(logBytesMax / METADATA_SEGMENTS));
         return ReplicaSupervisor.create(
                 context.monotonicMillis(),
-                () -> {}, // the metadata is never deleted
+                () -> {}, // the metadata replica is never deleted
                 life -> MetadataReplica.create(
                         settings.brokerId(),
                         identity.initialVoters(),
@@ -187,14 +199,17 @@ final class Replicas implements PeerRouter, RequestRouter.LocalReplicas {
                         logBytesMax));
     }
 
-    /** A founder may start with an empty log only until it is registered; after that, an empty log is a lost one. */
+    /**
+     * Describes the metadata Raft group. A bootstrap voter may start with an empty log only until it is registered.
+     * After that, an empty log means that data was lost.
+     */
     private RaftGroup metadataGroup(ReplicaId id, ClusterIdentity identity) {
         Set<Integer> voters = directory.cluster().orElseThrow().members().voters();
         return new RaftGroup(
                 id,
                 Membership.ofVoters(
                         identity.initialVoters().stream().map(NodeId::new).collect(Collectors.toSet())),
-                identity.founderDirectoryIds().contains(directory.directoryId()) && !directory.isRegistered(),
+                identity.bootstrapDirectoryIds().contains(directory.directoryId()) && !directory.isRegistered(),
                 voters.size() - (voters.contains(settings.brokerId()) ? 1 : 0),
                 OffsetReader.withoutOffsets(),
                 () -> new MetadataStateMachine(identity.initialVoters()));

@@ -22,9 +22,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /**
- * Hands over all that a broker leads before it stops, or is drained, so that nobody has to notice its absence: a group whose leader hands over has
- * another within some milliseconds, one whose leader is gone within seconds. So many at a time, and no longer than it is given;
- * what is not handed over by then is elected anew.
+ * An actor that transfers all of a broker's leaderships before the broker stops or is drained. A transfer takes
+ * milliseconds, whereas an election after the loss of a leader takes seconds.
+ *
+ * <p>The number of concurrent transfers and the total time are limited. Groups that are not transferred in time hold a
+ * normal election.
  */
 final class Resignation extends AbstractBehavior<Resignation.Command> {
     static final int PARALLELISM = 64;
@@ -38,10 +40,10 @@ final class Resignation extends AbstractBehavior<Resignation.Command> {
     }
 
     /**
-     * What came of it.
+     * The outcome of a drain.
      *
-     * @param handedOver groups that another broker leads now, or is about to
-     * @param kept groups that this broker led to the end: no other replica could take over, or not in time
+     * @param transferred the number of groups that another broker now leads, or is about to lead
+     * @param retained the number of groups that no other replica could take over in time
      */
     record Result(int handedOver, int kept) {}
 
@@ -57,9 +59,11 @@ final class Resignation extends AbstractBehavior<Resignation.Command> {
     private int kept;
 
     /**
-     * @param led the replicas of this broker that lead, as is known at the time of the call
-     * @param within the time that it may take
-     * @param done is completed when it is over, and never fails
+     * Creates the behavior.
+     *
+     * @param led supplies the local replicas that are currently known to be leaders
+     * @param timeout the maximum duration of the drain
+     * @param done completed when the drain ends; never fails
      */
     static Behavior<Command> create(
             Supplier<? extends Collection<ReplicaId>> led,
@@ -109,7 +113,10 @@ final class Resignation extends AbstractBehavior<Resignation.Command> {
         return pending == 0 ? end() : this;
     }
 
-    /** Again when all is done: a group may have been led here only since. What came back is not handed over twice. */
+    /**
+     * Queues the current leaders. Runs again whenever the queue is done, because a replica may have become leader in
+     * the meantime. Each replica is tried only once.
+     */
     private void look() {
         for (ReplicaId replica : led.get()) {
             if (begun.add(replica)) {
@@ -124,7 +131,7 @@ final class Resignation extends AbstractBehavior<Resignation.Command> {
             handedOver++;
         } else if (reply instanceof PartitionReply.NotHandedOver) {
             kept++;
-        } // else it led no more
+        } // otherwise the replica was no longer the leader
         return next();
     }
 

@@ -20,19 +20,19 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks the controller, wherever it runs, for a change, and says what became of it. What was done it says once this broker's metadata has it as well: so
- * whoever asks this broker next finds it.
+ * A client that sends metadata changes to the active controller. A successful call completes only after this broker's
+ * metadata includes the change, so the caller's next request to this broker sees it.
  */
 public final class TopicChanges {
-    /** The controller answers so much before the asker gives up, since an answer says more than silence. */
+    /** How much earlier the controller times out than the caller, so that the caller gets a specific error. */
     private static final Duration MARGIN = Duration.ofMillis(500);
 
-    /** For changes that are not about a single one. */
+    /** The topic name for changes that do not concern a single topic. */
     static final String NO_TOPIC = "";
 
     private static final Duration ASK_AGAIN_AFTER = Duration.ofSeconds(5);
     private static final Duration LOOK_AGAIN_AFTER = Duration.ofMillis(5);
-    /** Normally one or two are enough; a broker whose metadata stands still never knows. */
+    /** The limit on checks of the local metadata. One or two are normally enough, but the metadata may be stalled. */
     private static final int LOOKS_MAX = 400;
 
     private final ActorSystem<?> system;
@@ -40,7 +40,11 @@ public final class TopicChanges {
     private final LongSupplier appliedIndex;
     private final Duration askAgainAfter;
 
-    /** @param appliedIndex up to where this broker knows the metadata's log */
+    /**
+     * Creates a client.
+     *
+     * @param appliedIndex supplies the index of the last metadata entry that this broker has applied
+     */
     public TopicChanges(ActorSystem<?> system, ActorRef<ControllerCommand> controller, LongSupplier appliedIndex) {
         this(system, controller, appliedIndex, ASK_AGAIN_AFTER);
     }
@@ -57,9 +61,9 @@ public final class TopicChanges {
     }
 
     /**
-     * The topic when its creation is committed; fails with a {@link FailureException}.
+     * Creates a topic. Returns it once the creation is committed, or fails with an {@link FailureException}.
      *
-     * @param assignment the brokers that shall hold each partition; none: the controller chooses
+     * @param assignment the replicas of each partition; if empty, the controller chooses
      */
     public CompletionStage<TopicMetadata> create(
             String name,
@@ -78,10 +82,10 @@ public final class TopicChanges {
     }
 
     /**
-     * The topic as it is when the change is committed; fails with a {@link FailureException}.
+     * Alters a topic. Returns it once the change is committed, or fails with an {@link FailureException}.
      *
-     * @param partitions 0: as many as there are
-     * @param assignment the brokers that shall hold each partition that is added; none: the controller chooses
+     * @param partitions the new partition count, or 0 to keep the current one
+     * @param assignment the replicas of each added partition; if empty, the controller chooses
      */
     public CompletionStage<TopicMetadata> alter(
             String name,
@@ -99,9 +103,10 @@ public final class TopicChanges {
                         as(ControllerReply.TopicAltered.class, name, reply).topic());
     }
 
-    /** When the deletion is committed; fails with a {@link FailureException}. */
+    /** Deletes a topic. Completes once the deletion is committed, or fails with an {@link FailureException}. */
     public CompletionStage<Void> delete(String name, Duration timeout) {
-        // When it is asked again, it may be done, and somebody may have made another topic of that name.
+        // Bound the topic id on retries. The first attempt may have succeeded, and the topic may have been recreated
+        // since.
         return ask(name, timeout, deletion(name, 0), deletion(name, appliedIndex.getAsLong()))
                 .thenAccept(reply -> as(ControllerReply.TopicDeleted.class, name, reply));
     }
@@ -110,7 +115,10 @@ public final class TopicChanges {
         return (millis, replyTo) -> new ControllerCommand.DeleteTopic(name, idMax, millis, replyTo);
     }
 
-    /** What is moved, or would be, when that is committed; fails with a {@link FailureException}. */
+    /**
+     * Reassigns partitions. Returns the plan once it is committed (at once in a dry run), or fails with an
+     * {@link FailureException}.
+     */
     public CompletionStage<ControllerReply.MovePlan> reassign(
             List<ControllerCommand.Destination> destinations, boolean replace, boolean dryRun, Duration timeout) {
         return plan(
@@ -119,7 +127,7 @@ public final class TopicChanges {
                         new ControllerCommand.ReassignPartitions(destinations, replace, dryRun, millis, replyTo));
     }
 
-    /** The same, for a topic of which each partition shall have so many replicas. */
+    /** Changes a topic's replication factor. Completes like {@link #reassign}. */
     public CompletionStage<ControllerReply.MovePlan> setReplicationFactor(
             String topic, int replicationFactor, boolean replace, boolean dryRun, Duration timeout) {
         return plan(
@@ -128,7 +136,7 @@ public final class TopicChanges {
                         topic, replicationFactor, replace, dryRun, millis, replyTo));
     }
 
-    /** The same, for a broker that is to be drained, or not any more. */
+    /** Starts or stops draining a broker. Completes like {@link #reassign}. */
     public CompletionStage<ControllerReply.MovePlan> setState(
             int brokerId, BrokerState state, boolean dryRun, Duration timeout) {
         return plan(
@@ -136,7 +144,10 @@ public final class TopicChanges {
                 (millis, replyTo) -> new ControllerCommand.SetBrokerState(brokerId, state, dryRun, millis, replyTo));
     }
 
-    /** What will be moved to even out what brokers carry, or would be; fails with a {@link FailureException}. */
+    /**
+     * Returns the reassignments that balance the replicas across brokers, or fails with an {@link FailureException}.
+     * The mode determines whether they are started.
+     */
     public CompletionStage<ControllerReply.ReplicasPlanned> rebalanceReplicas(
             ControllerCommand.RebalanceReplicas.Mode mode, Duration timeout) {
         return ask(
@@ -150,7 +161,7 @@ public final class TopicChanges {
         return ask(NO_TOPIC, timeout, request).thenApply(reply -> as(ControllerReply.MovePlan.class, NO_TOPIC, reply));
     }
 
-    /** When it is committed that there is no such broker any more; fails with a {@link FailureException}. */
+    /** Unregisters a broker. Completes once the change is committed, or fails with an {@link FailureException}. */
     public CompletionStage<Void> unregister(int brokerId, Duration timeout) {
         return ask(
                         NO_TOPIC,
@@ -160,8 +171,8 @@ public final class TopicChanges {
     }
 
     /**
-     * Adds or removes a metadata voter. Completes when the new target is committed, with whether it changed; fails with a
-     * {@link FailureException}.
+     * Adds or removes a metadata voter. Completes when the new target is committed, with whether it changed; fails with
+     * a {@link FailureException}.
      */
     public CompletionStage<Boolean> setVoter(int brokerId, boolean voter, Duration timeout) {
         return ask(
@@ -173,10 +184,10 @@ public final class TopicChanges {
     }
 
     /**
-     * Whether anything is different when it is committed that one broker, or all, have these settings; fails with a {@link
-     * FailureException}.
+     * Alters dynamic broker settings. Completes when the change is committed, with whether any setting changed; fails
+     * with an {@link FailureException}.
      *
-     * @param brokerId empty: all
+     * @param brokerId the broker, or empty for all brokers
      */
     public CompletionStage<Boolean> alterBrokerSettings(
             OptionalInt brokerId, Map<String, String> settings, List<String> reset, Duration timeout) {
@@ -189,7 +200,7 @@ public final class TopicChanges {
                         as(ControllerReply.Changed.class, NO_TOPIC, reply).count() > 0);
     }
 
-    /** How the controller stands now; fails with a {@link FailureException}. */
+    /** Returns the controller's current state, or fails with an {@link FailureException}. */
     public CompletionStage<ControllerReply.Description> describeController(Duration timeout) {
         return AskPattern.<ControllerCommand, ControllerReply>ask(
                         controller, ControllerCommand.DescribeController::new, timeout, system.scheduler())
@@ -197,7 +208,7 @@ public final class TopicChanges {
                     if (reply instanceof ControllerReply.Description description) {
                         return description;
                     }
-                    throw new Failure.ControllerUnavailable("the controller does not answer").asException();
+                    throw new Failure.ControllerUnavailable("the controller is not responding").asException();
                 });
     }
 
@@ -210,14 +221,18 @@ public final class TopicChanges {
         return ask(topic, timeout, request, request);
     }
 
-    /** @param again what is asked from the second time on */
+    /**
+     * Sends a request to the controller.
+     *
+     * @param retryRequest the request for all attempts after the first
+     */
     private CompletionStage<ControllerReply> ask(String topic, Duration timeout, Request request, Request again) {
         Call call = new Call(topic, System.nanoTime() + timeout.toNanos(), again);
         Cancellable end = system.scheduler()
                 .scheduleOnce(
                         timeout,
                         () -> call.answer.completeExceptionally(
-                                unknown(topic, "the controller has not answered in time")),
+                                unknown(topic, "the controller did not respond in time")),
                         system.executionContext());
         call.ask(request, true);
         call.checkLater();
@@ -228,7 +243,10 @@ public final class TopicChanges {
                         : CompletableFuture.completedStage(reply));
     }
 
-    /** When this broker's metadata has it, or after {@link #LOOKS_MAX} looks: it is done in any case. */
+    /**
+     * Completes when the local metadata includes the change, or after {@link #LOOKS_MAX} checks. The change is
+     * committed either way.
+     */
     private CompletionStage<ControllerReply> whenKnownHere(ControllerReply.Committed done, long deadlineNanos) {
         CompletableFuture<ControllerReply> known = new CompletableFuture<>();
         lookWhetherKnown(done, LOOKS_MAX, deadlineNanos, known);
@@ -254,18 +272,21 @@ public final class TopicChanges {
     }
 
     /**
-     * One change, requested until it is answered. A controller that has died answers nothing, so now and then the current one is asked whether it
-     * still has the request. Only if it has not, or if nobody knows the outcome, is the change requested again: done twice, it might undo what
-     * somebody else has done in between.
+     * A single change, retried until the controller responds.
      *
-     * <p>The first answer counts; but one to a repeated request may only reflect the success of the original: then the outcome is unknown.
+     * <p>A controller that has crashed never responds, so the call periodically asks the active controller whether it
+     * still has the request. The request is resent only if it does not, or if the outcome is unknown. Applying a change
+     * twice might undo another client's change in between.
+     *
+     * <p>The first response wins. However, an error in response to a retry may be caused by the success of the original
+     * request. The outcome is then reported as unknown.
      */
     private final class Call {
         private final String topic;
         private final long deadlineNanos;
         private final Request again;
         private final CompletableFuture<ControllerReply> answer = new CompletableFuture<>();
-        /** Where the latest question is to be answered to; null if that was of no use. */
+        /** The reply address of the latest attempt, or null if that attempt was inconclusive. */
         private final AtomicReference<@Nullable ActorRef<ControllerReply>> latest = new AtomicReference<>();
 
         Call(String topic, long deadlineNanos, Request again) {
@@ -310,7 +331,7 @@ public final class TopicChanges {
                 ask(again, false);
                 return;
             }
-            // Twice: an answer that the controller gave just before the first look may still be on its way.
+            // Check twice, because a response sent just before the first check may still be in flight.
             var unused = hasNoSuchRequest(question)
                     .thenCompose(gone -> hasNoSuchRequest(question))
                     .thenAccept(gone -> {
@@ -320,7 +341,10 @@ public final class TopicChanges {
                     });
         }
 
-        /** Completes only if the controller does not have the request; otherwise it fails, since nobody answers. */
+        /**
+         * Succeeds only if the controller does not have the request. Otherwise the controller stays silent and the
+         * stage times out.
+         */
         private CompletionStage<ControllerReply> hasNoSuchRequest(ActorRef<ControllerReply> question) {
             return AskPattern.ask(
                     controller,
@@ -332,12 +356,12 @@ public final class TopicChanges {
         private void onReply(boolean first, @Nullable ControllerReply reply, @Nullable Throwable thrown) {
             if (reply != null && !first && maySpeakOfItsOwnSuccess(reply)) {
                 answer.completeExceptionally(
-                        unknown(topic, "the controller changed meanwhile, and now the topic is as it was to become"));
+                        unknown(topic, "the controller changed during the request, and the topic is now in the requested state"));
             } else if (reply instanceof ControllerReply.Unavailable && !first) {
-                latest.set(null); // what became of the original, the next controller may tell
+                latest.set(null); // the next controller may know the outcome of the original request
             } else if (reply instanceof ControllerReply.OutcomeUnknown
                     && deadlineNanos - System.nanoTime() > askAgainAfter.toNanos()) {
-                latest.set(null); // so may the answer to the next question
+                latest.set(null); // the response to the next attempt may reveal the outcome
             } else if (reply != null) {
                 answer.complete(reply);
             } else if (thrown != null && !(FailureException.unwrap(thrown) instanceof TimeoutException)) {
@@ -346,7 +370,7 @@ public final class TopicChanges {
         }
     }
 
-    /** To a question that was asked before, this may well be the trace of its own success. */
+    /** Returns whether this response to a retry could be caused by the success of an earlier attempt. */
     private static boolean maySpeakOfItsOwnSuccess(ControllerReply reply) {
         return reply instanceof ControllerReply.TopicExists
                 || reply instanceof ControllerReply.Refused
@@ -358,7 +382,11 @@ public final class TopicChanges {
         return new Failure.OutcomeUnknown(topic, OptionalInt.empty(), why).asException();
     }
 
-    /** @throws FailureException if it is another reply than that of success */
+    /**
+     * Casts a reply to the expected type.
+     *
+     * @throws FailureException if the reply is an error
+     */
     private static <T extends ControllerReply> T as(Class<T> success, String topic, ControllerReply reply) {
         if (success.isInstance(reply)) {
             return success.cast(reply);
@@ -366,7 +394,11 @@ public final class TopicChanges {
         throw failureOf(topic, reply).asException();
     }
 
-    /** @param topic that was to be changed, for an outcome that is unknown; {@link #NO_TOPIC} if it was none */
+    /**
+     * Converts an error reply of the controller.
+     *
+     * @param topic the topic to report if the outcome is unknown, or {@link #NO_TOPIC}
+     */
     static Failure failureOf(String topic, ControllerReply reply) {
         if (reply instanceof ControllerReply.InvalidTopicName r) {
             return new Failure.InvalidTopicName(r.name(), r.problem());
@@ -396,12 +428,12 @@ public final class TopicChanges {
             return new Failure.ControllerUnavailable(r.problem());
         } else if (reply instanceof ControllerReply.OutcomeUnknown) {
             return new Failure.OutcomeUnknown(
-                    topic, OptionalInt.empty(), "the controller lost its majority before it was committed");
+                    topic, OptionalInt.empty(), "the controller lost its quorum before the change was committed");
         } else if (reply instanceof ControllerReply.InvalidBrokerSettings r) {
             return new Failure.InvalidRequest("settings", r.problem());
         } else if (reply instanceof ControllerReply.InvalidRequest r) {
             return new Failure.InvalidRequest("request", r.problem());
         }
-        throw new IllegalStateException("not an answer to this: " + reply);
+        throw new IllegalStateException("unexpected reply: " + reply);
     }
 }

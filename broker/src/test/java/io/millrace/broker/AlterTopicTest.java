@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Topics that become others while they are in use. */
+/** Tests for altering topics that are in use. */
 class AlterTopicTest extends WithOneBroker {
     private static AlterTopicRequest.Builder of(String topic) {
         return AlterTopicRequest.newBuilder().setName(topic);
@@ -29,7 +29,7 @@ class AlterTopicTest extends WithOneBroker {
     }
 
     @Test
-    void theLargestMessageIsAnotherAtOnce() {
+    void maxMessageSizeChangeAppliesImmediately() {
         String topic = newTopicWith(Map.of("retention.ms", "3600000"));
         messages.produce(records(topic, 0, value("x".repeat(2_000))));
 
@@ -53,7 +53,7 @@ class AlterTopicTest extends WithOneBroker {
     }
 
     @Test
-    void howBatchesMayBeCompressedIsAnotherAtOnce() {
+    void compressionTypesChangeAppliesImmediately() {
         String topic = newTopicWith(Map.of());
         ProduceRequest compressed = batches(topic, batch(Compression.GZIP, "x".repeat(1_000)));
         messages.produce(compressed);
@@ -68,7 +68,7 @@ class AlterTopicTest extends WithOneBroker {
     }
 
     @Test
-    void recordsAreComparedFromThenOnAndNoneIsLost() {
+    void enablingDeduplicationKeepsExistingRecords() {
         String topic = newTopicWith(Map.of());
         messages.produce(records(topic, 0, value("first")));
         admin.alterTopic(
@@ -76,7 +76,7 @@ class AlterTopicTest extends WithOneBroker {
 
         long giveUp = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         boolean compared = false;
-        while (!compared && System.nanoTime() < giveUp) { // each broker hears of it in its own time
+        while (!compared && System.nanoTime() < giveUp) { // the change reaches the replica asynchronously
             compared = messages.produce(records(topic, 0, value("again"))).getDuplicatesCount() == 1;
         }
         assertThat(compared).isTrue();
@@ -88,7 +88,7 @@ class AlterTopicTest extends WithOneBroker {
     }
 
     @Test
-    void aTopicGetsMorePartitions() {
+    void partitionsCanBeAdded() {
         String topic = newTopicWith(Map.of());
         messages.produce(records(topic, 0, value("old")));
 
@@ -104,7 +104,7 @@ class AlterTopicTest extends WithOneBroker {
     }
 
     @Test
-    void brokersAreNamedForPartitionsThatAreMadeAndAdded() {
+    void manualAssignmentAppliesToCreatedAndAddedPartitions() {
         PartitionReplicas here = PartitionReplicas.newBuilder().addBrokers(1).build();
         PartitionReplicas nowhere = PartitionReplicas.newBuilder().addBrokers(9).build();
         CreateTopicRequest.Builder placed = CreateTopicRequest.newBuilder().setName("placed");
@@ -138,7 +138,7 @@ class AlterTopicTest extends WithOneBroker {
     }
 
     @Test
-    void whatCannotBeIsRefused() {
+    void invalidChangesAreRejected() {
         String topic = newTopicWith(Map.of());
         Topic before = described(topic);
 

@@ -32,17 +32,17 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Each kind of bad input, and the precise answer to it. */
+/** Tests that each kind of invalid input gets a precise error. */
 class BadInputTest extends WithOneBroker {
     @Test
-    void aTopicSettingThatMakesNoSenseIsNamed() {
+    void invalidTopicSettingIsRejected() {
         Told told = failure(() -> newTopicWith(Map.of("flush.policy", "sometimes")));
         assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
         assertThat(told.data()).containsEntry("field", "settings");
     }
 
     @Test
-    void whatDoesNotExistIsNotFound() {
+    void unknownTopicOrPartitionIsNotFound() {
         String topic = newTopic(2);
 
         assertThat(failure(() -> messages.produce(records("no-such-topic", 0, value("x")))))
@@ -66,7 +66,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void anOffsetOutsideTheLogIsAnsweredWithTheLegalRange() {
+    void offsetOutOfRangeErrorIncludesValidRange() {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("x"), value("y")));
 
@@ -84,7 +84,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aRecordOverTheLimitIsRefusedWithTheLimit() {
+    void oversizedRecordIsRejectedWithLimit() {
         String topic = newTopic(1);
         Record large =
                 Record.newBuilder().setValue(ByteString.copyFrom(new byte[MIB])).build();
@@ -106,7 +106,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aRecordOverTheLimitInsideABatchIsRefusedToo() {
+    void oversizedRecordInsideBatchIsRejected() {
         String topic = newTopic(1);
         RecordBatchBuilder builder = new RecordBatchBuilder(2 * MIB);
         builder.tryAppend(0, null, Bytes.wrap(new byte[MIB]), List.of());
@@ -117,7 +117,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aRequestFarOverTheLimitIsRefusedByItsFirstBytes() {
+    void oversizedRequestIsRejectedByFrameHeader() {
         String topic = newTopic(1);
         Record huge = Record.newBuilder()
                 .setValue(ByteString.copyFrom(new byte[32 * MIB]))
@@ -131,7 +131,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void compressedRequestsAreTakenAndLimitedByWhatTheyUnpackTo() {
+    void compressedRequestsAreLimitedByDecompressedSize() {
         String topic = newTopic(1);
         Record zeros = Record.newBuilder()
                 .setValue(ByteString.copyFrom(new byte[32 * MIB]))
@@ -147,7 +147,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aRequestWithoutRecordsIsRefused() {
+    void emptyRequestIsRejected() {
         String topic = newTopic(1);
         Told empty = new Told(Status.Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, Map.of(), false);
 
@@ -161,7 +161,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aDamagedBatchIsRefusedAndTheProblemNamed() {
+    void corruptBatchIsRejectedWithCause() {
         String topic = newTopic(1);
         byte[] flipped = batch("a", "b").toByteArray();
         flipped[flipped.length - 1] ^= 1;
@@ -179,26 +179,26 @@ class BadInputTest extends WithOneBroker {
                 .isZero();
     }
 
-    /** Each with a checksum that is right. */
+    /** Each batch has a valid checksum. */
     @ParameterizedTest
     @CsvSource({
         "16, 1, 1, BAD_MAGIC",
         "16, 1, 3, BAD_MAGIC",
-        "57, 4, 3, BAD_COUNT", // one record more than there are
+        "57, 4, 3, BAD_COUNT", // one more than the actual record count
         "57, 4, 1, BAD_COUNT",
         "57, 4, -1, BAD_COUNT",
         "57, 4, 2147483647, BAD_COUNT",
         "57, 4, 0, EMPTY",
-        "23, 4, 5, BAD_COUNT", // the last offset
-        "8, 4, 40, BAD_LENGTH", // the size
+        "23, 4, 5, BAD_COUNT", // last offset delta
+        "8, 4, 40, BAD_LENGTH", // batch length
         "8, 4, 100000, TRUNCATED",
         "27, 8, -5, BAD_TIMESTAMP",
         "35, 8, -5, BAD_TIMESTAMP",
-        "35, 8, 43, BAD_TIMESTAMP", // later than that of any record
+        "35, 8, 43, BAD_TIMESTAMP", // later than every record's timestamp
         "43, 8, -7, BAD_PRODUCER",
         "21, 2, 7, UNSUPPORTED_CODEC"
     })
-    void aHeaderThatLiesIsRefusedAndTheLieNamed(int field, int size, long value, String problem) {
+    void inconsistentBatchHeaderIsRejectedWithCause(int field, int size, long value, String problem) {
         String topic = newTopic(1);
         byte[] lying = batch("a", "b").toByteArray();
         for (int i = 0; i < size; i++) {
@@ -214,10 +214,10 @@ class BadInputTest extends WithOneBroker {
                 .isZero();
     }
 
-    /** Of what a block of snappy says it unpacks to: a little more or less, and much more. */
+    /** Corrupts the uncompressed size in a Snappy block, once slightly and once by a large amount. */
     @ParameterizedTest
     @ValueSource(ints = {20, 21})
-    void aCompressedSizeThatLiesIsRefused(int position) {
+    void wrongUncompressedSizeIsRejected(int position) {
         String topic = newTopic(1);
         byte[] lying = batch(Compression.SNAPPY, "x".repeat(1_000)).toByteArray();
         lying[RecordBatch.HEADER_SIZE + position] ^= 0x11;
@@ -237,7 +237,7 @@ class BadInputTest extends WithOneBroker {
 
     @ParameterizedTest
     @EnumSource(names = "NONE", mode = EnumSource.Mode.EXCLUDE)
-    void aBatchThatUnpacksToFarMoreThanItIsIsRefusedWithTheLimit(Compression compression) {
+    void decompressionBombIsRejectedWithLimit(Compression compression) {
         String topic = newTopic(1);
         Bytes bomb = batch(compression, "0".repeat(MIB / 2).repeat(33));
 
@@ -249,7 +249,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void manyBatchesThatUnpackToTooMuchTogetherAreRefusedToo() {
+    void decompressedSizeLimitAppliesAcrossBatches() {
         String topic = newTopic(1);
         Bytes one = batch(Compression.ZSTD, "0".repeat(MIB / 2));
         Bytes[] many = Collections.nCopies(33, one).toArray(Bytes[]::new);
@@ -262,7 +262,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aRecordOverTheLimitInsideACompressedBatchIsRefusedToo() {
+    void oversizedRecordInsideCompressedBatchIsRejected() {
         String topic = newTopic(1);
 
         Told told = failure(() -> messages.produce(batches(topic, batch(Compression.ZSTD, "0".repeat(MIB)))));
@@ -272,7 +272,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void bytesThatTheirCodecDidNotWriteAreRefused() {
+    void corruptCompressedDataIsRejected() {
         String topic = newTopic(1);
         byte[] damaged = batch(Compression.GZIP, "x".repeat(1_000)).toByteArray();
         damaged[RecordBatch.HEADER_SIZE] ^= 1;
@@ -283,9 +283,9 @@ class BadInputTest extends WithOneBroker {
         assertThat(told.data().get("problem")).contains("BAD_COMPRESSION", "GZIP");
     }
 
-    /** Else retention would take them for older than anything. */
+    /** Otherwise retention would treat the records as expired. */
     @Test
-    void recordsWithoutATimeGetTheBrokers() {
+    void recordsWithoutTimestampGetBrokerTime() {
         String topic = newTopic(1);
         RecordBatchBuilder timeless = new RecordBatchBuilder(MIB);
         assertThat(timeless.tryAppend(RecordBatch.NO_TIMESTAMP, null, Bytes.utf8("x"), List.of()))
@@ -298,9 +298,9 @@ class BadInputTest extends WithOneBroker {
                 .isBetween(before, System.currentTimeMillis());
     }
 
-    /** Else retention would keep them for ever, and all that follow. */
+    /** Otherwise retention would keep these records and all later ones forever. */
     @Test
-    void timesFarAheadAreRefusedUnlessTheTopicWantsThem() {
+    void futureTimestampsAreRejectedUnlessTopicAllowsThem() {
         long micros = System.currentTimeMillis() * 1_000;
         Record plain = Record.newBuilder().setTimestampMillis(micros).build();
         RecordBatchBuilder builder = new RecordBatchBuilder(MIB);
@@ -323,7 +323,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aNameThatIsAllOfItsRequestIsNotToldBackWhole() {
+    void hugeTopicNameIsTruncatedInError() {
         Told told = failure(() -> messages.produce(records("x".repeat(MIB), 0, value("x"))));
 
         assertThat(told.reason()).isEqualTo(ErrorReason.UNKNOWN_TOPIC);
@@ -331,7 +331,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void fieldsThatCannotBeMeantAreNamed() {
+    void invalidFieldIsNamedInError() {
         String topic = newTopic(1);
 
         assertThat(failure(() -> messages.produce(ProduceRequest.newBuilder()
@@ -353,7 +353,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void topicsThatCannotBeCreatedAreRefusedWithTheReason() {
+    void invalidTopicCreationIsRejectedWithReason() {
         String existing = newTopic(1);
 
         for (String name : List.of("a/b", "x".repeat(300), "", "..", "__mine")) {
@@ -384,7 +384,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aMethodThatDoesNotExistIsUnimplemented() {
+    void unknownMethodIsUnimplemented() {
         assertThatThrownBy(() -> rawCall("millrace.v1.MessageService/Teleport", new byte[0]))
                 .isInstanceOfSatisfying(
                         StatusRuntimeException.class,
@@ -392,7 +392,7 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void bytesThatAreNoMessageAreRefusedAsInvalid() {
+    void malformedMessageIsRejectedAsInvalid() {
         StatusRuntimeException thrown = catchThrowableOfType(
                 StatusRuntimeException.class,
                 () -> rawCall("millrace.v1.MessageService/Produce", new byte[] {(byte) 0xff, 1, 2}));
@@ -400,9 +400,9 @@ class BadInputTest extends WithOneBroker {
         assertThat(told(thrown).reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
     }
 
-    /** Otherwise the answer runs against the end of the request, and the client may hear CANCELLED. */
+    /** Otherwise the response races with the end of the request, and the client may see CANCELLED. */
     @Test
-    void bytesThatAreNoMessageAreRefusedBeforeTheCallHasEnded() {
+    void malformedMessageIsRejectedWhileCallIsOpen() {
         StatusRuntimeException thrown =
                 rawCallLeftOpen("millrace.v1.MessageService/ProduceStream", new byte[] {(byte) 0xff, 1, 2});
 
@@ -410,14 +410,14 @@ class BadInputTest extends WithOneBroker {
     }
 
     @Test
-    void aSecondBrokerOnTheSameDirectoryIsRefused() throws Exception {
+    void secondBrokerOnSameDirectoryIsRefused() throws Exception {
         assertThatThrownBy(() -> Broker.start(TestBroker.settings(directory, Map.of())))
                 .isInstanceOf(RefusedException.class)
                 .hasMessageContaining("in use by another broker");
     }
 
     @Test
-    void takenPortsAreNamedWithTheirSettings(@TempDir Path other) throws Exception {
+    void portInUseIsReportedWithItsSetting(@TempDir Path other) throws Exception {
         try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             String port = Integer.toString(taken.getLocalPort());
             assertThatThrownBy(() -> Broker.start(TestBroker.settings(other, Map.of("millrace.client.port", port))))

@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Settings of a broker that are others while it runs. */
+/** Tests for dynamic broker settings. */
 class BrokerConfigTest extends WithOneBroker {
     private static AlterBrokerConfigRequest.Builder config() {
         return AlterBrokerConfigRequest.newBuilder();
@@ -29,7 +29,7 @@ class BrokerConfigTest extends WithOneBroker {
     }
 
     @Test
-    void aLimitHoldsFromTheNextRequestOnAndUntilItIsUnset() {
+    void dynamicLimitAppliesFromNextRequestUntilUnset() {
         String topic = newTopicWith(Map.of());
         String key = "millrace.max-message-size";
         admin.alterBrokerConfig(config().putSettings(key, "2 KiB").build());
@@ -38,7 +38,7 @@ class BrokerConfigTest extends WithOneBroker {
                         .setKey(key)
                         .setValue("2 KiB")
                         .setOrigin(BrokerSetting.Origin.DYNAMIC)
-                        .setWhere("all brokers")
+                        .setLocation("all brokers")
                         .setLive(true)
                         .build());
         Told told = failure(() -> messages.produce(records(topic, 0, value("x".repeat(3_000)))));
@@ -50,7 +50,7 @@ class BrokerConfigTest extends WithOneBroker {
                 .putSettings("max-message-size", "4 KiB")
                 .build());
         messages.produce(records(topic, 0, value("x".repeat(3_000))));
-        assertThat(described().getGivenList())
+        assertThat(described().getOverridesList())
                 .extracting(given -> given.getSettingsMap().toString())
                 .containsExactly("{max-message-size=2 KiB}", "{max-message-size=4 KiB}");
 
@@ -60,17 +60,17 @@ class BrokerConfigTest extends WithOneBroker {
                 config().addResetSettings("max-message-size").build();
         assertThat(admin.alterBrokerConfig(unset).getChanged()).isTrue();
         assertThat(admin.alterBrokerConfig(unset).getChanged())
-                .as("nothing was set any more")
+                .as("the setting was already unset")
                 .isFalse();
         messages.produce(records(topic, 0, value("x".repeat(5_000))));
-        assertThat(described().getGivenList()).isEmpty();
+        assertThat(described().getOverridesList()).isEmpty();
         assertThat(setting(key).getOrigin()).isEqualTo(BrokerSetting.Origin.DEFAULT);
         assertThat(setting("millrace.client.port").getLive()).isFalse();
     }
 
-    /** The broker registers again by itself. */
+    /** The broker registers again automatically. */
     @Test
-    void theClusterHearsWhatABrokerCanCarryNow() throws Exception {
+    void capacityChangeIsPropagatedToCluster() throws Exception {
         admin.alterBrokerConfig(config().putSettings("capacity-percent", "250").build());
         awaitCapacity(250);
         admin.alterBrokerConfig(config().addResetSettings("capacity-percent").build());
@@ -87,17 +87,17 @@ class BrokerConfigTest extends WithOneBroker {
     }
 
     @Test
-    void whatCannotBeSetIsRefused() {
-        assertThat(refusal(config().putSettings("client.port", "9"))).contains("client.port holds from one start");
-        assertThat(refusal(config().putSettings("clinet.port", "9"))).contains("there is no setting clinet.port");
-        assertThat(refusal(config().addResetSettings("clinet.port"))).contains("there is no setting clinet.port");
-        assertThat(refusal(config().putSettings("moves-per-broker", "many"))).contains("moves-per-broker");
+    void invalidSettingChangesAreRejected() {
+        assertThat(refusal(config().putSettings("client.port", "9"))).contains("client.port cannot be changed at runtime");
+        assertThat(refusal(config().putSettings("clinet.port", "9"))).contains("unknown broker setting clinet.port");
+        assertThat(refusal(config().addResetSettings("clinet.port"))).contains("unknown broker setting clinet.port");
+        assertThat(refusal(config().putSettings("reassignment.max-per-broker", "many"))).contains("reassignment.max-per-broker");
         assertThat(failure(() -> admin.alterBrokerConfig(config().setBrokerId(99)
-                                .putSettings("moves-per-broker", "2")
+                                .putSettings("reassignment.max-per-broker", "2")
                                 .build()))
                         .reason())
                 .isEqualTo(ErrorReason.UNKNOWN_BROKER);
-        assertThat(described().getGivenList()).isEmpty();
+        assertThat(described().getOverridesList()).isEmpty();
     }
 
     private static String refusal(AlterBrokerConfigRequest.Builder request) {

@@ -21,7 +21,7 @@ import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
-import io.millrace.protocol.v1.GetLinkRequest;
+import io.millrace.protocol.v1.GetNativeEndpointRequest;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
@@ -38,14 +38,14 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker's start, end and second start. */
+/** Tests for broker startup, shutdown and restart. */
 @Tag("slow")
 class BrokerLifeTest {
     @TempDir
     private Path directory = Path.of("unset");
 
     @Test
-    void whatWasAcknowledgedIsThereAfterARestartAndWhatWasDeletedIsNot() throws Exception {
+    void restartKeepsAcknowledgedRecordsAndDeletesOrphanedReplicas() throws Exception {
         try (TestBroker broker = TestBroker.start(directory, Map.of())) {
             create(broker, "kept");
             create(broker, "deleted");
@@ -66,13 +66,13 @@ class BrokerLifeTest {
     }
 
     @Test
-    void aBrokerWithoutRoomOnItsDiskRefusesRecordsAndServesWhatItHas() throws Exception {
+    void brokerWithFullDiskRejectsWritesAndServesReads() throws Exception {
         try (TestBroker broker = TestBroker.start(directory, Map.of())) {
             create(broker, "orders");
             produce(broker, "orders", "a");
-            assertThat(broker.http("/api/v1/disk").body()).contains("\"space\" : \"AMPLE\"");
+            assertThat(broker.http("/api/v1/disk").body()).contains("\"space\" : \"NORMAL\"");
         }
-        // Nobody has so much room.
+        // The reserve exceeds any real disk.
         try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.disk-reserve", "100 PiB"))) {
             var messages = MessageServiceGrpc.newBlockingStub(broker.channel()).withDeadlineAfter(30, TimeUnit.SECONDS);
             WithOneBroker.Told refused = WithOneBroker.failure(() -> produce(broker, "orders", "b"));
@@ -83,27 +83,27 @@ class BrokerLifeTest {
                                     FetchRequest.newBuilder().setTopic("orders").build())
                             .getRecordsList())
                     .hasSize(1);
-            create(broker, "another"); // the metadata are small and have what is in reserve
+            create(broker, "another"); // metadata writes may use the reserve
             assertThat(broker.http("/api/v1/disk").body()).contains("\"space\" : \"EXHAUSTED\"", "\"freeBytes\" : ");
         }
     }
 
     @Test
-    void aBrokerWithoutItsClusterSaysWhatIsMissing() throws Exception {
+    void brokerWithoutQuorumReportsUnmetConditions() throws Exception {
         // Voters 2 and 3 do not exist: no metadata group, no controller.
         BrokerSettings settings = TestBroker.settings(directory, Map.of("millrace.cluster.metadata-voters", "1,2,3"));
         try (TestBroker broker = TestBroker.startUnready(settings)) {
             broker.awaitServing();
 
             assertThat(broker.http("/ready").statusCode()).isEqualTo(503);
-            assertThat(broker.http("/ready").body()).contains("it does not know the cluster's metadata");
+            assertThat(broker.http("/ready").body()).contains("it has not loaded the cluster metadata");
             assertThat(broker.http("/alive").statusCode()).isEqualTo(200);
             assertThat(broker.http("/api/v1/topics").statusCode()).isEqualTo(503);
             try {
                 var unused = ClusterServiceGrpc.newBlockingStub(broker.channel())
                         .withWaitForReady()
                         .getMetadata(GetMetadataRequest.getDefaultInstance());
-                throw new AssertionError("answered without metadata");
+                throw new AssertionError("the broker responded without metadata");
             } catch (StatusRuntimeException e) {
                 assertThat(e.getStatus().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
                 assertThat(e.getStatus().getDescription()).contains("not ready");
@@ -112,7 +112,7 @@ class BrokerLifeTest {
     }
 
     @Test
-    void aBrokerWithAnotherBrokersIdEndsItselfAndDoesTheOtherNoHarm(@TempDir Path other) throws Exception {
+    void brokerWithDuplicateIdStopsWithoutAffectingTheOther(@TempDir Path other) throws Exception {
         try (TestBroker first = TestBroker.start(directory, Map.of())) {
             create(first, "orders");
             Broker.Ended ended = endOf(TestBroker.settings(other, Map.of("millrace.cluster.seeds", seedOf(first))));
@@ -126,7 +126,7 @@ class BrokerLifeTest {
     }
 
     @Test
-    void aBrokerWithAnotherClustersDataEndsItself(@TempDir Path other) throws Exception {
+    void brokerWithAnotherClustersDataStops(@TempDir Path other) throws Exception {
         TestBroker.start(other, Map.of("millrace.broker-id", "2", "millrace.cluster.metadata-voters", "2"))
                 .close();
         try (TestBroker first = TestBroker.start(directory, Map.of())) {
@@ -147,7 +147,7 @@ class BrokerLifeTest {
 
     /** Broker 1 is the only voter, so broker 2 cannot restore its metadata. */
     @Test
-    void aSecondBrokerJoinsASingleBrokerWhichDoesNotBootstrapAgainAfterItLostItsData(
+    void soleVoterDoesNotBootstrapAgainAfterLosingItsData(
             @TempDir Path other, @TempDir Path wiped) throws Exception {
         TestBroker first = TestBroker.start(directory, Map.of());
         try (TestBroker second = TestBroker.start(
@@ -180,7 +180,7 @@ class BrokerLifeTest {
 
     /** Broker 1 was down when broker 3 registered, so its data directory does not list it. */
     @Test
-    void aBrokerWithAnOldCopyOfTheMembershipIsFoundByANewerPeer(@TempDir Path other) throws Exception {
+    void brokerWithStaleMembershipIsFoundByNewerPeer(@TempDir Path other) throws Exception {
         BrokerSettings first = TestBroker.settings(directory, Map.of("millrace.cluster.metadata-voters", "1,2,3"));
         BrokerSettings third = TestBroker.settings(
                 other, Map.of("millrace.broker-id", "3", "millrace.cluster.metadata-voters", "1,2,3"));
@@ -201,9 +201,9 @@ class BrokerLifeTest {
         }
     }
 
-    /** Whoever looks after the process starts it again only if it has not ended well. */
+    /** A process supervisor restarts the broker only after an unsuccessful exit. */
     @Test
-    void aBrokerThatCannotGoOnAfterAnErrorSaysSo() throws Exception {
+    void fatalErrorTerminatesBrokerAsFailed() throws Exception {
         try (TestBroker broker = TestBroker.start(directory, Map.of())) {
             var unused = broker.broker()
                     .system()
@@ -235,7 +235,7 @@ class BrokerLifeTest {
     }
 
     @Test
-    void mistakesInTheConfigurationEndTheProcessWithCode2() {
+    void invalidConfigurationExitsWithCode2() {
         ByteArrayOutputStream errors = new ByteArrayOutputStream();
 
         int exitCode = Main.run(
@@ -248,7 +248,7 @@ class BrokerLifeTest {
     }
 
     @Test
-    void clientsAreSentTheAdvertisedPorts() throws Exception {
+    void clientsReceiveAdvertisedPorts() throws Exception {
         Map<String, String> mapped =
                 Map.of("millrace.client.advertised-port", "1", "millrace.http.advertised-port", "2");
         try (TestBroker broker = TestBroker.start(directory, mapped)) {
@@ -257,7 +257,7 @@ class BrokerLifeTest {
                     .getMetadata(GetMetadataRequest.getDefaultInstance())
                     .getBrokers(0);
             var link =
-                    MessageServiceGrpc.newBlockingStub(broker.channel()).getLink(GetLinkRequest.getDefaultInstance());
+                    MessageServiceGrpc.newBlockingStub(broker.channel()).getNativeEndpoint(GetNativeEndpointRequest.getDefaultInstance());
 
             assertThat(listed.getPort()).isEqualTo(1);
             assertThat(listed.getHttpPort()).isEqualTo(2);
@@ -266,14 +266,14 @@ class BrokerLifeTest {
     }
 
     @Test
-    void anAddressOfAnotherMachineIsBlamedOnItsHostSetting() throws Exception {
+    void nonLocalAddressIsReportedWithHostSetting() throws Exception {
         BrokerSettings settings = TestBroker.settings(directory, Map.of("millrace.cluster.bind-host", "192.0.2.1"));
 
         assertThatThrownBy(() -> PortCheck.check(settings)).hasMessageStartingWith("millrace.cluster.bind-host: ");
     }
 
     @Test
-    void aWrongCommandLineIsSaidInOneLine() {
+    void invalidCommandLineIsReportedInOneLine() {
         for (String[] arguments : new String[][] {{"--frob"}, {"broker.conf"}, {"-Dmillrace.broker-id"}}) {
             ByteArrayOutputStream errors = new ByteArrayOutputStream();
 
@@ -288,7 +288,7 @@ class BrokerLifeTest {
     }
 
     @Test
-    void aDirectoryOfAnotherBrokerEndsTheProcessWithCode2AndIsLeftAlone() throws Exception {
+    void anotherBrokersDirectoryExitsWithCode2() throws Exception {
         TestBroker.start(directory, Map.of()).close();
         ByteArrayOutputStream errors = new ByteArrayOutputStream();
 

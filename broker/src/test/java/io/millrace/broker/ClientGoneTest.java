@@ -23,7 +23,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A client that is gone in the middle of what it sends, or waits no longer. */
+/** Tests for clients that disconnect or time out in the middle of a request. */
 @Tag("slow")
 class ClientGoneTest extends WithOneBroker {
     private static final int BATCHES = 200;
@@ -35,7 +35,7 @@ class ClientGoneTest extends WithOneBroker {
         return builder.producer(producerId, (short) 0, sequence).build();
     }
 
-    /** Cancels its stream once it has been answered. */
+    /** An observer for a client that cancels its stream after the first response. */
     private static final class Leaving implements ClientResponseObserver<ProduceStreamRequest, ProduceStreamResponse> {
         final CountDownLatch answered = new CountDownLatch(1);
         final CountDownLatch ended = new CountDownLatch(1);
@@ -64,12 +64,13 @@ class ClientGoneTest extends WithOneBroker {
             assertThat(messages.produce(batches(topic, numbered(9, sequence))).getBaseOffset())
                     .isEqualTo(sequence);
         } catch (StatusRuntimeException e) {
-            assertThat(told(e).reason()).isEqualTo(ErrorReason.DUPLICATE_TOO_OLD); // it remembers only the latest
+            // the broker remembers only the latest batches
+            assertThat(told(e).reason()).isEqualTo(ErrorReason.DUPLICATE_TOO_OLD);
         }
     }
 
     @Test
-    void ofABrokenStreamThereIsABeginningAndWhatIsSentAgainIsThereOnce() throws Exception {
+    void retryAfterCancelledStreamWritesEachBatchOnce() throws Exception {
         String topic = newTopic(1);
         Leaving client = new Leaving();
         var requests = (ClientCallStreamObserver<ProduceStreamRequest>)
@@ -93,7 +94,7 @@ class ClientGoneTest extends WithOneBroker {
     }
 
     @Test
-    void aBatchWhoseDeadlinePassesIsToldSoAndIsThereOnceWhenItIsSentAgain(@TempDir Path other) throws Exception {
+    void retryAfterTimeoutWritesBatchOnce(@TempDir Path other) throws Exception {
         try (TestBroker slow = TestBroker.start(other, Map.of("millrace.partition.linger", "1 s"))) {
             var unused = AdminServiceGrpc.newBlockingStub(slow.channel())
                     .createTopic(CreateTopicRequest.newBuilder()
@@ -104,7 +105,7 @@ class ClientGoneTest extends WithOneBroker {
             var stream = MessageServiceGrpc.newBlockingV2Stub(slow.channel()).produceStream();
             int sequence = -1;
             ProduceStreamResponse answer;
-            do { // the first, unless the machine stood still
+            do { // the first attempt times out, unless the machine stalls
                 stream.write(ProduceStreamRequest.newBuilder()
                         .setRequest(batches("late", numbered(9, ++sequence)))
                         .setTimeoutMillis(100)
@@ -112,7 +113,7 @@ class ClientGoneTest extends WithOneBroker {
                 answer = stream.read();
             } while (!answer.hasError() && sequence < 5);
             stream.halfClose();
-            assertThat(answer.getError().getReason()).isIn(ErrorReason.OUTCOME_UNKNOWN, ErrorReason.DEADLINE_PASSED);
+            assertThat(answer.getError().getReason()).isIn(ErrorReason.OUTCOME_UNKNOWN, ErrorReason.REQUEST_TIMED_OUT);
 
             var calls = MessageServiceGrpc.newBlockingStub(slow.channel());
             assertThat(calls.produce(batches("late", numbered(9, sequence))).getBaseOffset())

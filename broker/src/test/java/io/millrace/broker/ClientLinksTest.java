@@ -43,7 +43,7 @@ class ClientLinksTest extends WithOneBroker {
     }
 
     @Test
-    void whatIsProducedInOrderIsAppendedInOrderAndCanBeFetched() throws Exception {
+    void pipelinedProducesAreAppendedInOrderAndCanBeFetched() throws Exception {
         String topic = newTopic(1);
         int count = 300;
         try (RawLink producer = RawLink.open(broker, "ProduceStream");
@@ -70,9 +70,9 @@ class ClientLinksTest extends WithOneBroker {
         }
     }
 
-    /** Once they are not in memory any more, batches go from the file to the socket, as the last field of the answer. */
+    /** Batches that are no longer cached go from the file to the socket, as the last field of the response. */
     @Test
-    void whatLiesInFilesIsSentFromThere(@TempDir Path other) throws Exception {
+    void uncachedBatchesAreSentWithZeroCopy(@TempDir Path other) throws Exception {
         int count = 40;
         try (TestBroker forgetful = TestBroker.start(other, Map.of("millrace.partition.cache-size", "1 KiB"))) {
             var created = AdminServiceGrpc.newBlockingStub(forgetful.channel())
@@ -84,7 +84,7 @@ class ClientLinksTest extends WithOneBroker {
             assertThat(created.getTopic().getPartitions(0).hasLeader()).isTrue();
             var messages = MessageServiceGrpc.newBlockingStub(forgetful.channel());
             for (int i = 0; i < count; i++) {
-                // Every third is too small for that.
+                // Every third batch is too small for a zero-copy transfer.
                 String value = i + "x".repeat(i % 3 == 0 ? 10 : 50_000);
                 assertThat(messages.produce(batches("old", batch(value))).getBaseOffset())
                         .isEqualTo(i);
@@ -109,14 +109,14 @@ class ClientLinksTest extends WithOneBroker {
                             .isTrue();
                     fromFiles += ByteString.copyFrom(frame).endsWith(sent.getRecordBatches()) ? 1 : 0;
                 }
-                // The last one may still be in memory.
+                // The last batch may still be cached.
                 assertThat(fromFiles).isBetween(count * 2 / 3 - 1, count * 2 / 3 + 1);
             }
         }
     }
 
     @Test
-    void whatIsTooLargeIsRefusedAndEndsNothing() throws Exception {
+    void oversizedRequestIsRejectedAndConnectionStaysOpen() throws Exception {
         String topic = newTopic(1);
         try (RawLink link = RawLink.open(broker, "ProduceStream")) {
             ProduceRequest large = ProduceRequest.newBuilder()
@@ -143,9 +143,9 @@ class ClientLinksTest extends WithOneBroker {
     }
 
     @Test
-    void whoAsksForMoreThanIsWorkedOnAtATimeIsAnsweredAllTheSame(@TempDir Path other) throws Exception {
+    void requestsBeyondInFlightLimitAllGetResponses(@TempDir Path other) throws Exception {
         int count = 20_000;
-        try (TestBroker busy = TestBroker.start(other, Map.of("millrace.client.stream-parallelism", "3"));
+        try (TestBroker busy = TestBroker.start(other, Map.of("millrace.client.max-in-flight-requests", "3"));
                 RawLink link = RawLink.open(busy, "ProduceStream")) {
             Thread sender = new Thread(() -> {
                 try {
@@ -167,7 +167,7 @@ class ClientLinksTest extends WithOneBroker {
     }
 
     @Test
-    void whoSaysAnythingElseIsHungUpOn() throws Exception {
+    void protocolViolationClosesConnection() throws Exception {
         byte[][] nonsense = {
             "GET / HTTP/1.1\r\n\r\n".getBytes(StandardCharsets.UTF_8),
             {-1, -1, -1, -1},
@@ -189,34 +189,34 @@ class ClientLinksTest extends WithOneBroker {
     }
 
     @Test
-    void whatArrivesTakesItsRoomFromTheFirstByteUntilItsClientHasGone(@TempDir Path other) throws Exception {
+    void requestReservesMemoryFromFirstByteUntilDisconnect(@TempDir Path other) throws Exception {
         Map<String, String> room =
                 Map.of("millrace.client.pending-bytes", "2 MiB", "millrace.client.connection-bytes", "2 MiB");
         try (TestBroker small = TestBroker.start(other, room);
                 RawLink link = RawLink.open(small, "ProduceStream")) {
             ProduceStreamRequest anything = produce(5, batches("none", batch("x".repeat(MIB))));
             try (RawLink slow = RawLink.open(small, "ProduceStream")) {
-                slow.sendRaw(new byte[] {0, 0x18, 0, 0, 1}); // the first byte of 1.5 MiB
+                slow.sendRaw(new byte[] {0, 0x18, 0, 0, 1}); // the first byte of a 1.5 MiB frame
                 ErrorReason reason;
                 do {
                     link.send(anything);
                     ProduceStreamResponse answer = answer(link);
                     assertThat(answer.getCorrelationId()).isEqualTo(5);
                     reason = answer.getError().getReason();
-                } while (reason == ErrorReason.UNKNOWN_TOPIC); // until the other's byte is there
+                } while (reason == ErrorReason.UNKNOWN_TOPIC); // until the slow client's byte has arrived
                 assertThat(reason).isEqualTo(ErrorReason.OVERLOADED);
             }
             ErrorReason reason;
             do {
                 link.send(anything);
                 reason = answer(link).getError().getReason();
-            } while (reason == ErrorReason.OVERLOADED); // until it is known that the other has gone
+            } while (reason == ErrorReason.OVERLOADED); // until the broker has noticed the disconnect
             assertThat(reason).isEqualTo(ErrorReason.UNKNOWN_TOPIC);
         }
     }
 
     @Test
-    void aBrokerThatStopsEndsItsLinks(@TempDir Path other) throws Exception {
+    void shutdownClosesNativeConnections(@TempDir Path other) throws Exception {
         TestBroker stopping = TestBroker.start(other, Map.of());
         try (stopping;
                 RawLink producer = RawLink.open(stopping, "ProduceStream");

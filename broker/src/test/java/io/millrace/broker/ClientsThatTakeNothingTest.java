@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Clients that ask for far more than a broker may keep for them, and never read an answer. */
+/** Tests with clients that request far more than the broker may buffer for them, and never read a response. */
 @Timeout(120)
 @Tag("slow")
 class ClientsThatTakeNothingTest {
@@ -45,14 +45,14 @@ class ClientsThatTakeNothingTest {
     private static final int RECORDS = 128;
     private static final int REQUESTS = 100;
     private static final Pattern HELD =
-            Pattern.compile("^millrace_answers_bytes(?:\\{[^}]*})? (\\S+)$", Pattern.MULTILINE);
+            Pattern.compile("^millrace_response_buffer_bytes(?:\\{[^}]*})? (\\S+)$", Pattern.MULTILINE);
 
     private final List<ManagedChannel> channels = new ArrayList<>();
     private final List<RawLink> links = new ArrayList<>();
 
     @Test
-    void holdLittleOfABrokersMemoryAndOthersGoOnReading(@TempDir Path directory) throws Exception {
-        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.answer-bytes", ROOM + ""))) {
+    void stalledClientsUseBoundedMemoryAndOthersKeepReading(@TempDir Path directory) throws Exception {
+        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.response-memory", ROOM + ""))) {
             fill(broker);
             for (int i = 0; i < 3; i++) {
                 ManagedChannel channel = open(broker);
@@ -96,10 +96,10 @@ class ClientsThatTakeNothingTest {
         }
     }
 
-    /** Each bad record of 13 bytes is answered with some hundred. */
+    /** Each invalid 13-byte record produces an error of several hundred bytes. */
     @Test
-    void answersToWhatIsWrittenAreBoundedToo(@TempDir Path directory) throws Exception {
-        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.answer-bytes", ROOM + ""));
+    void produceResponsesAreBounded(@TempDir Path directory) throws Exception {
+        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.response-memory", ROOM + ""));
                 RawLink link = RawLink.open(broker, "ProduceStream")) {
             fill(broker);
             Record bad = Record.newBuilder().setTimestampMillis(-1).build();
@@ -140,8 +140,8 @@ class ClientsThatTakeNothingTest {
     }
 
     @Test
-    void refusalsThatTellOfManyBadRecordsCountAsWell(@TempDir Path directory) throws Exception {
-        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.answer-bytes", ROOM + ""))) {
+    void errorsListingManyInvalidRecordsCountAgainstLimit(@TempDir Path directory) throws Exception {
+        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.response-memory", ROOM + ""))) {
             fill(broker);
             Record bad = Record.newBuilder().setTimestampMillis(-1).build();
             ClientCall<ProduceStreamRequest, ?> stream =
@@ -194,7 +194,7 @@ class ClientsThatTakeNothingTest {
         return channel;
     }
 
-    /** Without ever asking for an answer. */
+    /** Starts a call that never requests a response. */
     private static <R, A> ClientCall<R, A> begin(ManagedChannel channel, MethodDescriptor<R, A> method) {
         ClientCall<R, A> call = channel.newCall(method, CallOptions.DEFAULT);
         call.start(new ClientCall.Listener<>() {}, new Metadata());
@@ -210,7 +210,7 @@ class ClientsThatTakeNothingTest {
                 .build();
     }
 
-    /** @return how many records there are */
+    /** Reads the whole topic and returns the number of records. */
     private static int read(TestBroker broker) {
         int records = 0;
         while (records < RECORDS) {

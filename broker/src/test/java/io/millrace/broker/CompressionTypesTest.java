@@ -20,13 +20,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Topics that require compression, or forbid it. */
+/** Tests for topics that require or forbid compression. */
 class CompressionTypesTest extends WithOneBroker {
     private static final String REPETITIVE = "x".repeat(1_000);
 
     @ParameterizedTest
     @EnumSource(Compression.class)
-    void aTopicTakesWhatItsSettingNamesAndNothingElse(Compression compression) {
+    void topicAcceptsOnlyConfiguredCompressionTypes(Compression compression) {
         String topic = newTopicWith(Map.of("compression.types", "lz4,zstd"));
         ProduceRequest request = batches(topic, batch(compression, REPETITIVE));
 
@@ -45,7 +45,7 @@ class CompressionTypesTest extends WithOneBroker {
     }
 
     @Test
-    void aPartialRequestTellsWhichBatchesAreNotAllowed() {
+    void partialRequestReportsDisallowedBatches() {
         String topic = newTopicWith(Map.of("compression.types", "none"));
         ProduceResponse response =
                 messages.produce(batches(topic, concat(batch("a"), batch(Compression.GZIP, REPETITIVE))).toBuilder()
@@ -58,10 +58,10 @@ class CompressionTypesTest extends WithOneBroker {
     }
 
     @Test
-    void plainRecordsAreEncodedAsTheTopicHasIt() {
+    void plainRecordsAreEncodedWithTopicCompression() {
         String topic = newTopicWith(Map.of("compression.types", "gzip"));
         messages.produce(records(topic, 0, value(REPETITIVE)));
-        // Compression makes this one larger, and is required all the same.
+        // This record is compressed even though that makes it larger.
         messages.produce(records(topic, 0, value("1")));
 
         assertThat(compressionsIn(topic)).containsExactly(Compression.GZIP, Compression.GZIP);

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What clients hear of records that their topic has already. */
+/** Tests for the responses to records that duplicate existing ones. */
 class DeduplicatedTopicTest extends WithOneBroker {
     private static String newTopic() {
         return newTopicWith(Map.of("deduplication.window.ms", "3600000"));
@@ -47,7 +47,7 @@ class DeduplicatedTopicTest extends WithOneBroker {
     }
 
     @Test
-    void eachRecordHearsOfTheOneThatWasThereFirst() {
+    void duplicateGetsOffsetOfOriginalRecord() {
         String topic = newTopic();
         messages.produce(records(topic, 0, value("a")));
         ProduceResponse response = messages.produce(records(topic, 0, value("b"), value("a"), value("c"), value("b")));
@@ -69,7 +69,7 @@ class DeduplicatedTopicTest extends WithOneBroker {
     }
 
     @Test
-    void keyAndValueMakeTheContentAndNothingElse() {
+    void onlyKeyAndValueIdentifyDuplicates() {
         String topic = newTopic();
         Record plain = Record.newBuilder().setValue(utf8("v")).build();
         Record timed = plain.toBuilder().setTimestampMillis(42).build();
@@ -84,7 +84,7 @@ class DeduplicatedTopicTest extends WithOneBroker {
     }
 
     @Test
-    void aPartialRequestHasGoodBadAndDuplicateMessages() {
+    void partialRequestMixesValidInvalidAndDuplicateRecords() {
         String topic = newTopic();
         Record bad = Record.newBuilder().setTimestampMillis(-1).build();
         messages.produce(records(topic, 0, value("a"), value("b")));
@@ -102,7 +102,7 @@ class DeduplicatedTopicTest extends WithOneBroker {
     }
 
     @Test
-    void batchesLoseRecordsAndAreNotLost() {
+    void duplicatesAreRemovedFromBatchesAndOtherRecordsKept() {
         String topic = newTopic();
         messages.produce(records(topic, 0, value("a"), value("b")));
         Bytes both = concat(concat(batch("b", "a"), batch("a", "c")), batch(Compression.LZ4, "d", "d".repeat(1_000)));
@@ -120,7 +120,7 @@ class DeduplicatedTopicTest extends WithOneBroker {
 
     @ParameterizedTest
     @EnumSource(Compression.class)
-    void anIdempotentProducersBatchIsAnsweredAlikeHoweverOftenItComes(Compression compression) {
+    void retriedIdempotentBatchGetsSameResponse(Compression compression) {
         String topic = newTopic();
         String large = "x".repeat(10_000);
         messages.produce(records(topic, 0, value("a"), value(large)));
@@ -143,9 +143,9 @@ class DeduplicatedTopicTest extends WithOneBroker {
         assertThat(valuesIn(topic)).containsExactly("a", large, "b", "c", "d");
     }
 
-    /** Without its duplicates it is encoded anew, and might then be more than brokers can tell each other. */
+    /** A batch is re-encoded after its duplicates are removed, and might then exceed the replication message limit. */
     @Test
-    void aRequestCountsWithWhatItUnpacksTo() {
+    void requestIsLimitedByDecompressedSize() {
         String[] values =
                 IntStream.range(0, 5).mapToObj(i -> i + "x".repeat(MIB / 2)).toArray(String[]::new);
         Bytes compressed = batch(Compression.ZSTD, values);
@@ -159,7 +159,7 @@ class DeduplicatedTopicTest extends WithOneBroker {
     }
 
     @Test
-    void theWindowIsBoundedByCount() {
+    void windowIsBoundedByRecordCount() {
         String topic = newTopicWith(Map.of("deduplication.window.records", "100"));
         Record[] many = IntStream.range(0, 101).mapToObj(i -> value("v" + i)).toArray(Record[]::new);
         messages.produce(records(topic, 0, many));

@@ -21,7 +21,7 @@ import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.LeaveGroupRequest;
 import io.millrace.protocol.v1.ListGroupsRequest;
 import io.millrace.protocol.v1.ListTopicsRequest;
-import io.millrace.protocol.v1.Membership;
+import io.millrace.protocol.v1.MemberSubscription;
 import io.millrace.protocol.v1.OffsetReset;
 import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
@@ -36,7 +36,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Consumer groups over gRPC and HTTP, as a client in any language meets them. */
+/** Tests for the consumer group APIs over plain gRPC and HTTP. */
 class GroupsTest extends WithOneBroker {
     private final String group = "group-" + UUID.randomUUID();
     private GroupServiceGrpc.GroupServiceBlockingStub groups;
@@ -52,7 +52,7 @@ class GroupsTest extends WithOneBroker {
         return HeartbeatRequest.newBuilder()
                 .setGroup(group)
                 .setMemberId(member)
-                .setMembership(Membership.newBuilder().addTopics(topic));
+                .setSubscription(MemberSubscription.newBuilder().addTopics(topic));
     }
 
     private HeartbeatRequest.Builder beat(String member, HeartbeatResponse last) {
@@ -91,14 +91,14 @@ class GroupsTest extends WithOneBroker {
     }
 
     @Test
-    void twoMembersShareATopicAndHearOfEachOtherWithoutDelay() throws Exception {
+    void twoMembersShareTopicAndAreNotifiedImmediately() throws Exception {
         String topic = newTopic(4);
         HeartbeatResponse alone = groups.heartbeat(joining("a", topic).build());
         assertThat(partitions(alone)).containsExactly(0, 1, 2, 3);
         assertThat(alone.getAssignment(0).getTopic()).isEqualTo(topic);
         assertThat(alone.getHeartbeatIntervalMillis()).isEqualTo(10_000);
 
-        // Nothing new: the answer waits, and comes with b.
+        // The heartbeat is held until something changes, which happens when b joins.
         Future<HeartbeatResponse> waits =
                 later.heartbeat(beat("a", alone).setMaxWaitMillis(10_000).build());
         HeartbeatResponse b = groups.heartbeat(joining("b", topic).build());
@@ -107,7 +107,7 @@ class GroupsTest extends WithOneBroker {
         assertThat(partitions(half)).hasSize(2);
         assertThat(described().getState()).isEqualTo(GroupState.GROUP_STATE_REBALANCING);
 
-        // It still works on what it is to let go of.
+        // Member a still owns the partitions that it must revoke.
         groups.heartbeat(beat("a", half)
                 .clearOwned()
                 .addAllOwned(alone.getAssignmentList())
@@ -140,7 +140,7 @@ class GroupsTest extends WithOneBroker {
     }
 
     @Test
-    void offsetsAreCommittedByTheirOwnersAndNotBeyondTheLog() {
+    void onlyOwnersCommitOffsetsAndNotBeyondLogEnd() {
         String topic = newTopic(2);
         messages.produce(records(topic, 0, value("x"), value("y"), value("z")));
         HeartbeatResponse a = groups.heartbeat(joining("a", topic).build());
@@ -178,7 +178,7 @@ class GroupsTest extends WithOneBroker {
                                 .setMemberEpoch(a.getMemberEpoch() + 1)
                                 .build()))
                         .reason())
-                .as("of another coordinator")
+                .as("an epoch from another coordinator")
                 .isEqualTo(ErrorReason.COORDINATOR_UNAVAILABLE);
         HeartbeatResponse b = groups.heartbeat(joining("b", topic).build());
         assertThat(groups.commitOffsets(committing(topic, 0, 3)
@@ -191,9 +191,9 @@ class GroupsTest extends WithOneBroker {
                 .isEqualTo(ErrorReason.PARTITION_NOT_OWNED);
     }
 
-    /** Of a partition that a group has committed nothing of, it would else read what was to be left behind. */
+    /** Otherwise the group would read the skipped records of partitions without a committed offset. */
     @Test
-    void withoutTopicsAllPartitionsOfThoseThatItHasReadAreReset() {
+    void resetWithoutTopicsCoversAllPartitionsOfConsumedTopics() {
         String topic = newTopic(3);
         messages.produce(records(topic, 2, value("a")));
         groups.commitOffsets(committing(topic, 0, 0).build());
@@ -203,7 +203,7 @@ class GroupsTest extends WithOneBroker {
     }
 
     @Test
-    void offsetsAreResetInGroupsWithoutMembersOnly() {
+    void offsetsCanBeResetOnlyInEmptyGroups() {
         String topic = newTopic(1);
         for (String text : List.of("a", "b", "c", "d")) {
             messages.produce(records(topic, 0, value(text)));
@@ -254,12 +254,12 @@ class GroupsTest extends WithOneBroker {
     }
 
     @Test
-    void topicsAreFoundByPatternWhenTheyComeAndForgottenWhenTheyGo() throws Exception {
+    void patternSubscriptionFollowsTopicCreationAndDeletion() throws Exception {
         String prefix = "pattern-" + UUID.randomUUID();
         HeartbeatResponse none = groups.heartbeat(HeartbeatRequest.newBuilder()
                 .setGroup(group)
                 .setMemberId("a")
-                .setMembership(Membership.newBuilder().setPattern(prefix + ".*"))
+                .setSubscription(MemberSubscription.newBuilder().setPattern(prefix + ".*"))
                 .build());
         assertThat(none.getAssignmentList()).isEmpty();
         Future<HeartbeatResponse> waits =
@@ -283,24 +283,24 @@ class GroupsTest extends WithOneBroker {
     }
 
     @Test
-    void badRequestsAreRefusedByField() {
+    void invalidRequestsAreRejectedWithFieldName() {
         for (HeartbeatRequest bad : List.of(
                 joining("a", "t").setGroup("").build(),
                 joining("", "t").build(),
                 joining("a\n", "t").build(),
                 joining("a", "t").setMemberEpoch(-1).build(),
-                joining("a", "t").clearMembership().build(),
+                joining("a", "t").clearSubscription().build(),
                 joining("a", "t")
-                        .setMembership(Membership.newBuilder().setPattern("("))
+                        .setSubscription(MemberSubscription.newBuilder().setPattern("("))
                         .build(),
                 joining("a", "t")
-                        .setMembership(Membership.newBuilder().setPattern("((a{100}){100}){100}"))
+                        .setSubscription(MemberSubscription.newBuilder().setPattern("((a{100}){100}){100}"))
                         .build(),
                 joining("a", "t")
-                        .setMembership(Membership.newBuilder().setAssignor("best"))
+                        .setSubscription(MemberSubscription.newBuilder().setAssignor("best"))
                         .build(),
                 joining("a", "t")
-                        .setMembership(Membership.newBuilder().setSessionTimeoutMillis(999))
+                        .setSubscription(MemberSubscription.newBuilder().setSessionTimeoutMillis(999))
                         .build())) {
             Told told = failure(() -> groups.heartbeat(bad));
             assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
@@ -317,7 +317,7 @@ class GroupsTest extends WithOneBroker {
     }
 
     @Test
-    void nobodyButBrokersWritesTheInternalTopic() {
+    void clientsCannotWriteInternalTopic() {
         groups.heartbeat(joining("a", newTopic(1)).build());
         Topic internal =
                 admin
@@ -341,7 +341,7 @@ class GroupsTest extends WithOneBroker {
     }
 
     @Test
-    void theSameCanBeReadOverHttp() throws Exception {
+    void groupsAreReadableOverHttp() throws Exception {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("x"), value("y")));
         groups.commitOffsets(committing(topic, 0, 1).build());

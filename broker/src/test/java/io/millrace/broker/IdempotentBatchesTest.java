@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** What clients that number their batches meet, right or wrong. */
+/** Tests for the sequence number checks of idempotent producers. */
 class IdempotentBatchesTest extends WithOneBroker {
     private static Bytes numbered(long producerId, int epoch, int baseSequence, int records) {
         RecordBatchBuilder builder = new RecordBatchBuilder(MIB).producer(producerId, (short) epoch, baseSequence);
@@ -31,9 +31,9 @@ class IdempotentBatchesTest extends WithOneBroker {
     }
 
     @Test
-    void producerIdsAreGivenOnce() {
+    void producerIdsAreUnique() {
         Set<Long> ids = new HashSet<>();
-        for (int i = 0; i < 2_100; i++) { // from three blocks
+        for (int i = 0; i < 2_100; i++) { // spans three blocks
             InitProducerResponse response = messages.initProducer(InitProducerRequest.getDefaultInstance());
             assertThat(ids.add(response.getProducerId())).isTrue();
             assertThat(response.getProducerEpoch()).isZero();
@@ -41,7 +41,7 @@ class IdempotentBatchesTest extends WithOneBroker {
     }
 
     @Test
-    void aBatchThatIsSentAgainIsAnsweredWithItsOffsetsAndNotWritten() {
+    void retriedBatchReturnsOriginalOffsetsAndIsNotWritten() {
         String topic = newTopic(1);
         long producer = newProducer();
         ProduceResponse first = messages.produce(batches(topic, numbered(producer, 0, 0, 3)));
@@ -58,7 +58,7 @@ class IdempotentBatchesTest extends WithOneBroker {
     }
 
     @Test
-    void aProducerThatThePartitionDoesNotKnowBeginsWithZero() {
+    void unknownProducerMustStartAtSequenceZero() {
         String topic = newTopic(1);
         long producer = newProducer();
 
@@ -71,7 +71,7 @@ class IdempotentBatchesTest extends WithOneBroker {
     }
 
     @Test
-    void aGapIsRefusedWithTheSequenceExpected() {
+    void sequenceGapIsRejectedWithExpectedSequence() {
         String topic = newTopic(1);
         long producer = newProducer();
         messages.produce(batches(topic, numbered(producer, 0, 0, 3)));
@@ -92,7 +92,7 @@ class IdempotentBatchesTest extends WithOneBroker {
     }
 
     @Test
-    void anEarlierEpochIsRefusedWithTheCurrentOne() {
+    void staleEpochIsRejectedWithCurrentEpoch() {
         String topic = newTopic(1);
         long producer = newProducer();
         messages.produce(batches(topic, numbered(producer, 0, 0, 3)));
@@ -112,7 +112,7 @@ class IdempotentBatchesTest extends WithOneBroker {
     }
 
     @Test
-    void aRepetitionFromLongAgoIsRefusedSinceItsOffsetIsForgotten() {
+    void retryOfForgottenBatchIsRejectedAsTooOld() {
         String topic = newTopic(1);
         long producer = newProducer();
         for (int i = 0; i <= REMEMBERED_BATCHES; i++) {
@@ -136,7 +136,7 @@ class IdempotentBatchesTest extends WithOneBroker {
     }
 
     @Test
-    void aNumberedBatchTravelsAlone() {
+    void idempotentBatchMustBeOnlyBatchInRequest() {
         String topic = newTopic(1);
         long producer = newProducer();
         Bytes numbered = numbered(producer, 0, 0, 1);

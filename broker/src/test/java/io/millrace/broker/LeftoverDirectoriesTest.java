@@ -26,7 +26,7 @@ class LeftoverDirectoriesTest {
     private Path root = Path.of("unset");
 
     @Test
-    void onlyTopicsThatWereCreatedAndAreGoneAreDeleted() throws IOException {
+    void deletesOnlyDirectoriesOfRemovedReplicas() throws IOException {
         make("gone-0~5");
         make("gone-with-hyphens-1~5");
         make("gone-2~5.damaged");
@@ -42,7 +42,7 @@ class LeftoverDirectoriesTest {
         List<String> told = new ArrayList<>();
         int deleted = new LeftoverDirectories(root, 1).delete(LeftoverDirectoriesTest::metadata, replica -> {
             assertThat(root.resolve(replica.group() + (replica.partition() == 2 ? ".damaged" : "")))
-                    .as("one that runs hears of it first")
+                    .as("the replica is stopped before its directory is deleted")
                     .exists();
             told.add(replica.group());
         });
@@ -63,12 +63,14 @@ class LeftoverDirectoriesTest {
     }
 
     @Test
-    void thereMayBeNoDirectoryYet() throws IOException {
+    void rootDirectoryMayNotExist() throws IOException {
         assertThat(new LeftoverDirectories(root.resolve("none"), 1).delete(() -> ClusterMetadata.EMPTY, replica -> {}))
                 .isZero();
     }
 
-    /** Partition 1 of the topic is on another broker; partition 2 is to move here; of partition 3 nothing is known yet. */
+    /**
+     * Partition 1 is on another broker, partition 2 is being reassigned to this one, and partition 3 is not known yet.
+     */
     private static ClusterMetadata metadata() {
         TreeMap<Integer, Reassignment> moves = new TreeMap<>();
         moves.put(2, new Reassignment(List.of(2), Optional.of(List.of(1)), ReassignmentCause.REQUESTED, 9));

@@ -24,10 +24,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
-/** Everything that HTTP offers, compared with openapi.yaml as the broker serves it. */
+/** Tests the whole HTTP API against the openapi.yaml that the broker serves. */
 class ManagementTest extends WithOneBroker {
     private static final ObjectMapper JSON = new ObjectMapper();
-    /** Asks to go on with HTTP/2, in the head of its first request. */
+    /** A client that requests an upgrade to HTTP/2 in its first request. */
     private static final HttpClient CLIENT = HttpClient.newHttpClient();
 
     private static OpenApi openApi;
@@ -40,7 +40,7 @@ class ManagementTest extends WithOneBroker {
         topic = newTopic(1);
         messages.produce(records(topic, 0, value("x"), value("y")));
         commit("readers", topic, 1);
-        awaitWell(); // the groups' topic is new, and elects
+        awaitWell(); // the new groups topic is still electing leaders
     }
 
     private static JsonNode awaitWell() throws Exception {
@@ -69,7 +69,7 @@ class ManagementTest extends WithOneBroker {
         return CLIENT.send(request.build(), HttpResponse.BodyHandlers.ofString());
     }
 
-    /** As it is described, the request and the answer. */
+    /** Posts an action, and validates the request and the response against the specification. */
     private static HttpResponse<String> act(String action, String body) throws Exception {
         String path = "/api/v1/actions/" + action;
         openApi.checkRequest("POST " + path, body);
@@ -83,18 +83,18 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void whatIsDescribedIsThereAndWhatIsThereIsDescribed() {
+    void specificationListsExactlyTheExistingEndpoints() {
         assertThat(openApi.operations())
                 .isEqualTo(new TreeSet<>(WhatThereIs.in(broker.broker().system())));
     }
 
     @Test
-    void everyObjectIsDescribedWithAllOfItsFields() {
+    void everySchemaObjectListsAllFields() {
         assertThat(openApi.openObjects()).isEmpty();
     }
 
     @Test
-    void everyPageIsAsDescribed() throws Exception {
+    void everyGetEndpointMatchesSpecification() throws Exception {
         Map<String, String> examples = Map.of("{topic}", topic, "{partition}", "0", "{group}", "readers");
         List<String> pages = openApi.operations().stream()
                 .filter(operation -> operation.startsWith("GET "))
@@ -118,7 +118,7 @@ class ManagementTest extends WithOneBroker {
         "GET /api/v1/topics/{topic}/partitions/{partition}, /api/v1/topics/x/partitions/y, 400, INVALID_REQUEST",
         "GET /api/v1/groups/{group}, /api/v1/groups/nope, 404, UNKNOWN_GROUP",
     })
-    void whatCannotBeShownSaysWhy(String operation, String path, int status, String reason) throws Exception {
+    void failedGetReturnsErrorReason(String operation, String path, int status, String reason) throws Exception {
         HttpResponse<String> answer = broker.http(path);
 
         openApi.check(operation, answer);
@@ -127,7 +127,7 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void theMetadatasGroupIsShownLikeAnyOther() throws Exception {
+    void metadataGroupIsShownLikeAPartition() throws Exception {
         JsonNode group = json(broker.http("/api/v1/metadata"));
 
         int self = broker.settings().brokerId();
@@ -140,15 +140,15 @@ class ManagementTest extends WithOneBroker {
 
     @Test
     @Timeout(60)
-    void aBrokerThatIsWellHasNoProblems() throws Exception {
+    void healthyBrokerReportsNoProblems() throws Exception {
         JsonNode health = awaitWell();
 
         assertThat(health.path("problems")).isEmpty();
-        assertThat(health.path("figures").path("leaders").asInt()).isPositive();
+        assertThat(health.path("statistics").path("leaders").asInt()).isPositive();
     }
 
     @Test
-    void topicsAreCreatedAndDeletedWithTheChecksOfGrpc() throws Exception {
+    void topicActionsAreValidatedLikeGrpc() throws Exception {
         HttpResponse<String> created = act(
                 "create-topic",
                 "{\"name\": \"by-http\", \"partitions\": 2, \"settings\": {\"retention.ms\": \"60000\"}}");
@@ -187,17 +187,17 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void leadersAreMovedWithTheChecksOfGrpc() throws Exception {
+    void leaderActionsAreValidatedLikeGrpc() throws Exception {
         HttpResponse<String> plan = act("rebalance-leaders", "{\"dryRun\": true}");
         HttpResponse<String> nowhere =
                 act("transfer-leader", "{\"topic\": \"" + topic + "\", \"partition\": 0, \"brokerId\": 9}");
 
-        assertThat(plan.statusCode()).as(plan.body()).isIn(200, 503); // 503: the controller has no reports of load yet
+        assertThat(plan.statusCode()).as(plan.body()).isIn(200, 503); // 503 if the controller has no load reports yet
         assertThat(nowhere.statusCode()).as(nowhere.body()).isBetween(400, 409);
     }
 
     @Test
-    void replicasAreMovedWithTheChecksOfGrpc() throws Exception {
+    void reassignmentActionsAreValidatedLikeGrpc() throws Exception {
         int self = broker.settings().brokerId();
         String partition = "{\"topic\": \"" + topic + "\", \"partition\": 0";
 
@@ -225,12 +225,12 @@ class ManagementTest extends WithOneBroker {
         assertThat(act("rebalance-replicas", "{\"dryRun\": true, \"stop\": true}")
                         .statusCode())
                 .isEqualTo(400);
-        assertThat(act("alter-broker-config", "{\"settings\": {\"moves-per-broker\": \"3\"}}")
+        assertThat(act("alter-broker-config", "{\"settings\": {\"reassignment.max-per-broker\": \"3\"}}")
                         .statusCode())
                 .isEqualTo(200);
-        assertThat(origin(json(broker.http("/api/v1/configuration")).path("settings"), "millrace.moves-per-broker"))
+        assertThat(origin(json(broker.http("/api/v1/configuration")).path("settings"), "millrace.reassignment.max-per-broker"))
                 .isEqualTo("DYNAMIC all brokers");
-        assertThat(act("alter-broker-config", "{\"brokerId\": 99, \"resetSettings\": [\"moves-per-broker\"]}")
+        assertThat(act("alter-broker-config", "{\"brokerId\": 99, \"resetSettings\": [\"reassignment.max-per-broker\"]}")
                         .statusCode())
                 .isEqualTo(404);
         assertThat(act("alter-broker-config", "{\"settings\": {\"broker-id\": \"3\"}}")
@@ -248,7 +248,7 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void offsetsAreResetAndGroupsDeleted() throws Exception {
+    void offsetsCanBeResetAndGroupsDeleted() throws Exception {
         commit("movers", topic, 2);
 
         HttpResponse<String> planned =
@@ -263,7 +263,7 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void aChangeThatAWebPageCouldSendIsRefused() throws Exception {
+    void crossSiteRequestIsRejected() throws Exception {
         String path = "/api/v1/actions/delete-topic";
         String body = "{\"name\": \"" + topic + "\"}";
         String json = "application/json";
@@ -291,7 +291,7 @@ class ManagementTest extends WithOneBroker {
                 "{\"nmae\": \"x\"}",
                 "{\"name\": \"x\"} {\"name\": \"y\"}"
             })
-    void aBodyThatIsNotTheMessageIsRefused(String body) throws Exception {
+    void malformedBodyIsRejected(String body) throws Exception {
         HttpResponse<String> answer =
                 post("/api/v1/actions/delete-topic", String.valueOf(body), "Content-Type", "application/json");
 
@@ -301,7 +301,7 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void aBodyBeyondTheLimitIsRefused() throws Exception {
+    void oversizedBodyIsRejected() throws Exception {
         HttpResponse<String> answer = post(
                 "/api/v1/actions/delete-topic",
                 "{\"name\": \"" + "x".repeat(MIB) + "\"}",
@@ -313,7 +313,7 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void aMethodThatAPathDoesNotHaveIsToldWhichItHas() throws Exception {
+    void unsupportedMethodReturnsAllowHeader() throws Exception {
         HttpResponse<String> answer = broker.http("GET", "/api/v1/actions/delete-topic");
 
         assertThat(answer.statusCode()).isEqualTo(405);
@@ -321,7 +321,7 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void whatIsLoggedCanBeChanged() throws Exception {
+    void logLevelsCanBeChanged() throws Exception {
         Logger logger = (Logger) LoggerFactory.getLogger("io.millrace.broker.ManagementTest");
         String name = logger.getName();
         try {
@@ -357,7 +357,7 @@ class ManagementTest extends WithOneBroker {
     }
 
     @Test
-    void theConfigurationTellsWhoSaidWhat() throws Exception {
+    void configurationShowsOriginOfEachSetting() throws Exception {
         JsonNode settings = json(broker.http("/api/v1/configuration")).path("settings");
 
         assertThat(origin(settings, "millrace.http.port")).isEqualTo("COMMAND_LINE -Dmillrace.http.port");
@@ -369,14 +369,14 @@ class ManagementTest extends WithOneBroker {
         for (JsonNode setting : settings) {
             if (setting.path("key").asText().equals(key)) {
                 return setting.path("origin").asText() + " "
-                        + setting.path("where").asText();
+                        + setting.path("location").asText();
             }
         }
         throw new AssertionError("no setting " + key);
     }
 
     @Test
-    void theThreadDumpShowsStacksAndWhoWaits() throws Exception {
+    void threadDumpShowsStacksAndThreadStates() throws Exception {
         String dump = broker.http("/api/v1/threads").body();
 
         assertThat(dump).contains("RUNNABLE", "millrace", "    at java.base");

@@ -11,7 +11,7 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
-import io.millrace.protocol.v1.GetOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
@@ -26,13 +26,13 @@ import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker with little room, and many clients of whom none waits for the others. */
+/** Tests a broker with little request memory under many concurrent clients. */
 class ManyClientsTest {
     private static final int CLIENTS = 200;
     private static final int REQUESTS = 5;
 
     @Test
-    void whatIsNotTakenIsRefusedWithADelayAndWhatIsTakenIsThere(@TempDir Path directory) throws Exception {
+    void requestsAreEitherWrittenOrRejectedWithRetryDelay(@TempDir Path directory) throws Exception {
         Map<String, String> littleRoom = Map.of(
                 "millrace.broker-id", "1",
                 "millrace.max-message-size", "64 KiB",
@@ -78,7 +78,7 @@ class ManyClientsTest {
             }
             assertThat(written).isPositive();
             assertThat(MessageServiceGrpc.newBlockingStub(broker.channel())
-                            .getOffsets(GetOffsetsRequest.newBuilder()
+                            .listOffsets(ListOffsetsRequest.newBuilder()
                                     .setTopic("many")
                                     .build())
                             .getLatest())

@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What Prometheus gets from a real broker, and that what is written about it is true. */
+/** Tests the Prometheus metrics of a real broker, and checks the documentation and the dashboard against them. */
 class MetricsTest extends WithOneBroker {
     private static final Path ROOT = Path.of("..");
     private static final Pattern NAME_IN_EXPRESSION = Pattern.compile("\\b(millrace|jvm|process|system)_[a-z0-9_]+");
@@ -48,7 +48,7 @@ class MetricsTest extends WithOneBroker {
 
     @Test
     @Timeout(60)
-    void whatAClientDoesIsCountedByTopic() throws Exception {
+    void clientTrafficIsCountedByTopic() throws Exception {
         String topic = newTopic(1);
         Map<String, Family> before = scrape();
         messages.produce(records(topic, 0, value("a"), value("b"), value("c")));
@@ -84,26 +84,26 @@ class MetricsTest extends WithOneBroker {
         }
         assertThat(value(after, "millrace_proposed_records_total"))
                 .isEqualTo(value(before, "millrace_proposed_records_total") + 4);
-        assertThat(value(after, "millrace_log_force_seconds_count"))
-                .isGreaterThan(value(before, "millrace_log_force_seconds_count"));
-        assertThat(value(after, "millrace_journal_force_seconds_count")).isPositive();
+        assertThat(value(after, "millrace_log_fsync_seconds_count"))
+                .isGreaterThan(value(before, "millrace_log_fsync_seconds_count"));
+        assertThat(value(after, "millrace_hard_state_fsync_seconds_count")).isPositive();
         assertThat(value(after, "millrace_elections_won_total")).isGreaterThanOrEqualTo(2);
         assertThat(value(after, "millrace_partition_queue_bytes")).isZero();
         assertThat(value(after, "millrace_pending_requests")).isZero();
         assertThat(value(after, "millrace_leaders")).isPositive();
-        assertThat(value(after, "millrace_disk_space", "state", "AMPLE")).isEqualTo(1);
+        assertThat(value(after, "millrace_disk_space", "state", "NORMAL")).isEqualTo(1);
         assertThat(value(after, "millrace_disk_free_bytes")).isPositive();
         assertThat(value(after, "millrace_ready")).isEqualTo(1);
 
         admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(topic).build());
         while (broker.http("/metrics").body().contains("topic=\"" + topic + "\"")) {
-            Thread.onSpinWait(); // until this broker knows
+            Thread.onSpinWait(); // until the broker has applied the deletion
         }
     }
 
     @Test
     @Timeout(60)
-    void everyMetricOfOursIsDocumentedOnce() throws Exception {
+    void everyMillraceMetricIsDocumentedOnce() throws Exception {
         everythingHasHappened();
         List<String> rows = scrape().values().stream()
                 .filter(family -> family.name.startsWith("millrace_"))
@@ -131,9 +131,9 @@ class MetricsTest extends WithOneBroker {
 
     @Test
     @Timeout(60)
-    void theDashboardShowsOnlyWhatThereIs() throws Exception {
+    void dashboardUsesOnlyExistingMetrics() throws Exception {
         everythingHasHappened();
-        System.gc(); // its pauses are there from the first one on, and that is told by another thread
+        System.gc(); // the GC pause metric appears after the first pause, and is recorded asynchronously
         while (!scrape().containsKey("jvm_gc_pause_seconds")) {
             Thread.onSpinWait();
         }
@@ -166,7 +166,7 @@ class MetricsTest extends WithOneBroker {
                         .build());
         String lag = "millrace_group_lag_records{group=\"lagging\",topic=\"" + topic + "\"} 1.0";
         while (!broker.http("/metrics").body().contains(lag)) {
-            Thread.onSpinWait(); // until it has looked
+            Thread.onSpinWait(); // until the lag has been sampled
         }
     }
 }

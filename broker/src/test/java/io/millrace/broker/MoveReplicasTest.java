@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Wishes to move replicas where there is but one broker: all that can be refused, as clients are told. */
+/** Tests for the errors of reassignment requests, on a single broker. */
 class MoveReplicasTest extends WithOneBroker {
     private static int self() {
         return listed().getBroker().getId();
@@ -39,7 +39,7 @@ class MoveReplicasTest extends WithOneBroker {
     }
 
     @Test
-    void whatDoesNotExistIsNotMovedAndNotMovedTo() {
+    void unknownTopicPartitionOrBrokerIsRejected() {
         String topic = newTopicWith(Map.of());
         assertThat(failure(() -> admin.reassignPartitions(to("nothing", 0, self())))
                         .reason())
@@ -54,7 +54,7 @@ class MoveReplicasTest extends WithOneBroker {
     }
 
     @Test
-    void whatIsNotPossibleIsRefusedWithTheReason() {
+    void impossibleReassignmentIsRejectedWithReason() {
         String topic = newTopicWith(Map.of());
         Told twice = failure(() -> admin.reassignPartitions(to(topic, 0, self(), self())));
         assertThat(twice.reason()).isEqualTo(ErrorReason.REASSIGNMENT_REFUSED);
@@ -80,7 +80,7 @@ class MoveReplicasTest extends WithOneBroker {
     }
 
     @Test
-    void moreReplicasThanBrokersAreRefused() {
+    void replicationFactorAboveBrokerCountIsRejected() {
         String topic = newTopicWith(Map.of());
         Told told = failure(() -> admin.reassignPartitions(replicas(topic, 2)));
         assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_REPLICATION_FACTOR);
@@ -101,7 +101,7 @@ class MoveReplicasTest extends WithOneBroker {
     }
 
     @Test
-    void whereAPartitionIsAlreadyThereIsNothingToDo() {
+    void reassignmentToCurrentReplicasDoesNothing() {
         String topic = newTopicWith(Map.of());
         assertThat(admin.reassignPartitions(to(topic, 0, self())).getMovesList())
                 .isEmpty();
@@ -110,6 +110,6 @@ class MoveReplicasTest extends WithOneBroker {
                 .isEmpty();
         assertThat(listed().getReplicas()).isPositive();
         assertThat(listed().getDraining()).isFalse();
-        assertThat(listed().getVotesOnMetadata()).isTrue();
+        assertThat(listed().getMetadataVoter()).isTrue();
     }
 }

@@ -16,7 +16,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
-/** A description of an HTTP API, and whether an answer is as it says. */
+/** An OpenAPI specification that requests and responses can be validated against. */
 public final class OpenApi {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final JsonSchemaFactory SCHEMAS = JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012);
@@ -28,7 +28,9 @@ public final class OpenApi {
         assertThat(description.path("openapi").asText()).startsWith("3.1.");
     }
 
-    /** Objects that may have more fields than are described: one that was forgotten would not be noticed. */
+    /**
+     * Returns the object schemas that allow additional properties, in which an undocumented field would go unnoticed.
+     */
     List<JsonNode> openObjects() {
         return within(description)
                 .filter(node -> node.has("properties") && !node.has("additionalProperties"))
@@ -40,7 +42,7 @@ public final class OpenApi {
                 Stream.of(node), StreamSupport.stream(node.spliterator(), false).flatMap(OpenApi::within));
     }
 
-    /** As {@code GET /path/{parameter}}. */
+    /** Returns all operations in the form {@code GET /path/{parameter}}. */
     Set<String> operations() {
         Set<String> operations = new TreeSet<>();
         description.path("paths").properties().forEach(path -> path.getValue()
@@ -50,7 +52,7 @@ public final class OpenApi {
         return operations;
     }
 
-    /** Fails unless the operation is described, with this status, and this type and content. */
+    /** Asserts that the response's status, content type and body match the operation's specification. */
     void check(String operation, HttpResponse<String> answer) throws JsonProcessingException {
         String as = operation + " -> " + answer.statusCode() + " " + answer.body();
         JsonNode responses = operation(operation).path("responses");
@@ -65,7 +67,7 @@ public final class OpenApi {
         }
     }
 
-    /** Fails unless the body is one that the operation takes. */
+    /** Asserts that the body is a valid request for the operation. */
     void checkRequest(String operation, String body) throws JsonProcessingException {
         JsonNode schema = operation(operation)
                 .path("requestBody")
@@ -75,7 +77,7 @@ public final class OpenApi {
         checkContent(operation + " " + body, schema, body);
     }
 
-    /** Fails unless the content is as the schema of this name. */
+    /** Asserts that the content matches the named schema. */
     public void checkSchema(String name, String content) throws JsonProcessingException {
         checkContent(
                 name + " " + content,

@@ -23,14 +23,17 @@ class ProducerIdsTest {
             },
             new Random(1));
 
-    /** Without what is random of it. */
+    /** Returns the next id without its random bits. */
     private CompletableFuture<Long> next() {
         return ids.next().toCompletableFuture().thenApply(id -> id >> 20);
     }
 
-    /** Found by a user, who wrote with the id after his own: the first record of its later owner was acknowledged and not written. */
+    /**
+     * Regression test. A client wrote with the id after its own, and the first record of that id's later owner was
+     * acknowledged but not written.
+     */
     @Test
-    void anIdDoesNotTellTheNext() {
+    void nextIdIsNotPredictable() {
         List<CompletableFuture<Long>> given = Stream.generate(() -> ids.next().toCompletableFuture())
                 .limit(10)
                 .toList();
@@ -42,7 +45,7 @@ class ProducerIdsTest {
     }
 
     @Test
-    void aBlockIsAskedForOnceAndGivenAwayOneByOne() {
+    void blockIsRequestedOnceAndIssuedOneByOne() {
         List<CompletableFuture<Long>> waiting = List.of(next(), next());
         assertThat(asked).hasSize(1);
         asked.remove().complete(new ProducerIds.Block(7_000, 3));
@@ -52,7 +55,7 @@ class ProducerIdsTest {
     }
 
     @Test
-    void whoComesTooLateForABlockWaitsForTheNext() {
+    void callerWaitsForNextBlockWhenBlockIsExhausted() {
         List<CompletableFuture<Long>> waiting = new ArrayList<>(List.of(next(), next(), next()));
         asked.remove().complete(new ProducerIds.Block(7_000, 2));
         assertThat(asked).hasSize(1);
@@ -61,7 +64,7 @@ class ProducerIdsTest {
     }
 
     @Test
-    void aFailureIsToldToAllWhoWaitAndTheNextOneAsksAgain() {
+    void failureReachesAllWaitersAndNextCallRetries() {
         CompletableFuture<Long> waiting = next();
         asked.remove().completeExceptionally(new Failure.ControllerUnavailable("away").asException());
         assertThatThrownBy(waiting::join).hasCauseInstanceOf(FailureException.class);

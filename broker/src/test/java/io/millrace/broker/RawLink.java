@@ -2,8 +2,8 @@ package io.millrace.broker;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
-import io.millrace.protocol.v1.GetLinkRequest;
-import io.millrace.protocol.v1.GetLinkResponse;
+import io.millrace.protocol.v1.GetNativeEndpointRequest;
+import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -12,17 +12,17 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 
-/** A client's link as {@code messages.proto} describes it, with nothing but a socket. */
+/** A native protocol connection on a plain socket, as specified in {@code messages.proto}. */
 final class RawLink implements AutoCloseable {
     private final String identity;
     private final Socket socket;
     private final DataInputStream in;
     private final DataOutputStream out;
 
-    /** Connects, and says nothing yet. */
+    /** Connects without sending the handshake. */
     RawLink(TestBroker broker) throws IOException {
-        GetLinkResponse link =
-                MessageServiceGrpc.newBlockingStub(broker.channel()).getLink(GetLinkRequest.getDefaultInstance());
+        GetNativeEndpointResponse link =
+                MessageServiceGrpc.newBlockingStub(broker.channel()).getNativeEndpoint(GetNativeEndpointRequest.getDefaultInstance());
         identity = link.getIdentity();
         socket = new Socket(InetAddress.getLoopbackAddress(), link.getPort());
         in = new DataInputStream(socket.getInputStream());
@@ -33,7 +33,7 @@ final class RawLink implements AutoCloseable {
         RawLink link = new RawLink(broker);
         link.send(method.getBytes(StandardCharsets.UTF_8));
         if (!new String(link.receive(), StandardCharsets.UTF_8).equals(link.identity)) {
-            throw new IOException("this is somebody else");
+            throw new IOException("unexpected broker identity");
         }
         return link;
     }
@@ -48,7 +48,7 @@ final class RawLink implements AutoCloseable {
         out.flush();
     }
 
-    /** Bytes as they are. */
+    /** Sends the bytes without framing. */
     void sendRaw(byte[] bytes) throws IOException {
         out.write(bytes);
         out.flush();
@@ -58,18 +58,18 @@ final class RawLink implements AutoCloseable {
         return parser.parseFrom(receive());
     }
 
-    /** A frame as it is. */
+    /** Returns the next frame unparsed. */
     byte[] receive() throws IOException {
         return in.readNBytes(in.readInt());
     }
 
-    /** Whether the broker has ended the connection, after whatever it may say still. */
+    /** Discards all input and returns true once the broker has closed the connection. */
     boolean awaitEnd() {
         try {
             while (in.read() >= 0) {}
             return true;
         } catch (IOException e) {
-            return true; // reset: it had not read everything
+            return true; // connection reset, because the broker had unread input
         }
     }
 

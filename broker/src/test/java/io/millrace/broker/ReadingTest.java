@@ -15,8 +15,8 @@ import io.millrace.protocol.v1.FetchPartition;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchedPartition;
-import io.millrace.protocol.v1.GetOffsetsRequest;
-import io.millrace.protocol.v1.GetOffsetsResponse;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ReadFrom;
 import io.millrace.protocol.v1.Record;
@@ -33,7 +33,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Several partitions at once, streams, and times, over the wire. */
+/** Tests for multi-partition fetches, subscriptions and timestamp lookups over gRPC. */
 class ReadingTest extends WithOneBroker {
     private static final int PATIENCE_SECONDS = 60;
 
@@ -55,10 +55,10 @@ class ReadingTest extends WithOneBroker {
                 .toList();
     }
 
-    // ----------------------------------------------------------------------------------------- several partitions
+    // Multi-partition fetches.
 
     @Test
-    void oneFetchGivesEachPartitionsRecordsOrItsError() {
+    void fetchReturnsRecordsOrErrorPerPartition() {
         String topic = newTopic(3);
         messages.produce(records(topic, 0, value("a"), value("b")));
         messages.produce(records(topic, 2, value("c")));
@@ -85,7 +85,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aWaitForSeveralPartitionsEndsWithTheFirstThatGetsARecord() throws Exception {
+    void delayedFetchCompletesWhenAnyPartitionGetsRecord() throws Exception {
         String topic = newTopic(3);
         CompletableFuture<FetchResponse> waiting = CompletableFuture.supplyAsync(
                 () -> messages.fetch(many(at(topic, 0, 0), at(topic, 1, 0), at(topic, 2, 0))
@@ -97,7 +97,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aWaitForSeveralPartitionsGoesOnUntilThereIsEnough() throws Exception {
+    void delayedFetchWaitsForMinBytesAcrossPartitions() throws Exception {
         String topic = newTopic(2);
         CompletableFuture<FetchResponse> waiting =
                 CompletableFuture.supplyAsync(() -> messages.fetch(many(at(topic, 0, 0), at(topic, 1, 0))
@@ -115,7 +115,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void severalPartitionsTogetherGiveNoMoreThanWasAskedForAndNothingIsLost() {
+    void maxBytesAppliesAcrossPartitionsWithoutSkippingRecords() {
         String topic = newTopic(3);
         for (int partition = 0; partition < 3; partition++) {
             messages.produce(records(topic, partition, value("x".repeat(10_000))));
@@ -134,9 +134,9 @@ class ReadingTest extends WithOneBroker {
         }
     }
 
-    /** A few kilobytes would otherwise become as many hundreds of megabytes as a client has patience to name the partition. */
+    /** Otherwise a client could expand a few kilobytes to hundreds of megabytes by listing the partition repeatedly. */
     @Test
-    void whatWasCompressedCountsAsWhatItBecomes() {
+    void compressedBatchesCountWithDecompressedSize() {
         String topic = newTopic(1);
         String large = "0".repeat(900_000);
         assertThat(messages.produce(batches(topic, batch(Compression.ZSTD, large, large)))
@@ -152,7 +152,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aFetchOfOneAndOfSeveralAtOnceIsRefused() {
+    void mixingSingleAndMultiPartitionFetchIsRejected() {
         String topic = newTopic(1);
         Told told = failure(() ->
                 messages.fetch(fetch(topic, 0, 0).addPartitions(at(topic, 0, 0)).build()));
@@ -160,10 +160,10 @@ class ReadingTest extends WithOneBroker {
         assertThat(told.data()).containsEntry("field", "partitions");
     }
 
-    // ------------------------------------------------------------------------------------------------ times, replicas
+    // Timestamps and follower reads.
 
     @Test
-    void anOffsetIsFoundForATime() {
+    void offsetIsFoundByTimestamp() {
         String topic = newTopic(1);
         for (long at : List.of(1_000L, 3_000L, 2_000L, 4_000L)) {
             messages.produce(records(
@@ -178,15 +178,15 @@ class ReadingTest extends WithOneBroker {
         assertThat(offsets(topic, 4_001).getLatest()).isEqualTo(4);
     }
 
-    private static GetOffsetsResponse offsets(String topic, long timestamp) {
-        return messages.getOffsets(GetOffsetsRequest.newBuilder()
+    private static ListOffsetsResponse offsets(String topic, long timestamp) {
+        return messages.listOffsets(ListOffsetsRequest.newBuilder()
                 .setTopic(topic)
                 .setTimestampMillis(timestamp)
                 .build());
     }
 
     @Test
-    void aReadMayBeLinearizableAndOfAnyReplica() {
+    void linearizableReadWorksOnLeaderAndAnyReplica() {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("a")));
         for (ReadFrom from : List.of(ReadFrom.LEADER, ReadFrom.ANY_REPLICA)) {
@@ -199,9 +199,9 @@ class ReadingTest extends WithOneBroker {
         assertThat(told.data()).containsEntry("field", "read_from");
     }
 
-    // --------------------------------------------------------------------------------------------------------- streams
+    // Subscriptions.
 
-    /** What comes of one subscription; takes one response only when asked. */
+    /** The responses of one subscription, requested one at a time. */
     private static final class Stream
             implements ClientResponseObserver<SubscribeRequest, SubscribeResponse>, AutoCloseable {
         private static final Object COMPLETED = new Object();
@@ -223,7 +223,7 @@ class ReadingTest extends WithOneBroker {
 
         Object next() throws InterruptedException {
             Objects.requireNonNull(call).request(1);
-            return Objects.requireNonNull(seen.poll(PATIENCE_SECONDS, TimeUnit.SECONDS), "nothing came");
+            return Objects.requireNonNull(seen.poll(PATIENCE_SECONDS, TimeUnit.SECONDS), "timed out waiting for a response");
         }
 
         SubscribeResponse response() throws InterruptedException {
@@ -266,7 +266,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aStreamSaysWhereItBeginsAndGoesOnWithWhatIsWritten() throws Exception {
+    void subscriptionReportsStartOffsetAndThenStreamsRecords() throws Exception {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("a"), value("b")));
         try (Stream stream = Stream.of(subscribe(from(topic, 0)))) {
@@ -282,7 +282,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aStreamBeginsAtTheEndAtAnOffsetOrAtATime() throws Exception {
+    void subscriptionStartsAtEndOffsetOrTimestamp() throws Exception {
         String topic = newTopic(1);
         for (long at : List.of(1_000L, 2_000L, 3_000L)) {
             messages.produce(records(
@@ -307,7 +307,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aStreamOfBatchesGivesThemAsTheyLieInTheLog() throws Exception {
+    void batchSubscriptionReturnsStoredBatchesUnchanged() throws Exception {
         String topic = newTopic(1);
         Bytes batch = batch("a", "b", "c");
         messages.produce(batches(topic, batch));
@@ -323,7 +323,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void troubleWithOnePartitionIsToldInTheStreamAndTheOthersGoOn() throws Exception {
+    void partitionErrorIsReportedInStreamAndOthersContinue() throws Exception {
         String topic = newTopic(2);
         messages.produce(records(topic, 0, value("a")));
         try (Stream stream =
@@ -345,7 +345,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aStreamWhoseLastPartitionHasEndedIsCompleted() throws Exception {
+    void subscriptionCompletesWhenLastPartitionEnds() throws Exception {
         try (Stream stream = Stream.of(subscribe(from("nowhere", 0)))) {
             assertThat(stream.response().getEnded()).isTrue();
             assertThat(stream.next()).isSameAs(Stream.COMPLETED);
@@ -353,7 +353,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aTopicThatIsMadeAnewUnderTheSameNameIsNotReadOn() throws Exception {
+    void subscriptionDoesNotContinueIntoRecreatedTopic() throws Exception {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("old")));
         try (Stream stream = Stream.of(subscribe(from(topic, 0)))) {
@@ -371,9 +371,9 @@ class ReadingTest extends WithOneBroker {
         }
     }
 
-    /** Twenty megabytes wait for who takes nothing; meanwhile another reads them all. */
+    /** One client leaves 20 MB unread while another reads all of it. */
     @Test
-    void aClientThatTakesNothingHoldsUpNobodyAndLosesNothing() throws Exception {
+    void stalledSubscriberBlocksNoOneAndLosesNothing() throws Exception {
         String topic = newTopic(1);
         String large = "x".repeat(500_000);
         for (int i = 0; i < 40; i++) {
@@ -395,7 +395,7 @@ class ReadingTest extends WithOneBroker {
     }
 
     @Test
-    void aSubscriptionOfNothingOrOfOnePartitionTwiceIsRefused() throws Exception {
+    void emptyOrDuplicateSubscriptionIsRejected() throws Exception {
         String topic = newTopic(1);
         for (SubscribeRequest.Builder request :
                 List.of(SubscribeRequest.newBuilder(), subscribe(from(topic, 0), from(topic, 0)))) {

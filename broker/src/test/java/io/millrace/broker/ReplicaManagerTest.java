@@ -53,7 +53,7 @@ class ReplicaManagerTest {
     }
 
     @Test
-    void aReplicaIsToldWhereItsPartitionShallBeUntilItIsThere(@TempDir Path directory) {
+    void targetReplicasAreResentUntilReassignmentCompletes(@TempDir Path directory) {
         apply(new MetadataCommand.ClaimController(0, 1, "c"));
         for (int id : List.of(1, 2)) {
             Endpoint somewhere = new Endpoint("h", 1);
@@ -100,7 +100,7 @@ class ReplicaManagerTest {
 
         apply(new MetadataCommand.CompleteReassignments(
                 1, List.of(new MetadataCommand.PartitionReassigned("orders", TOPIC_ID, 0, 5))));
-        replica.expectMessageClass(PartitionControl.Reassign.class); // who it is with now
+        replica.expectMessageClass(PartitionControl.Reassign.class); // the final replica set
         TIME.expectNoMessageFor(Duration.ofSeconds(20), replica);
     }
 }

@@ -20,7 +20,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** A broker that stops, whose replicas are a probe. */
+/** Tests the drain of a broker whose replicas are replaced by a probe. */
 class ResignationTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
@@ -69,7 +69,7 @@ class ResignationTest {
     }
 
     @Test
-    void handsOverSoManyAtATimeAndThenTheRest() {
+    void limitsConcurrentTransfers() {
         led = partitions(0, Resignation.PARALLELISM + 2);
         begin(LONG);
         List<TransferLeadership> first = new ArrayList<>();
@@ -79,13 +79,13 @@ class ResignationTest {
         replicas.expectNoMessage(Duration.ZERO);
         handedOver(first.get(0));
         handedOver(next());
-        next().replyTo().tell(new PartitionReply.NotHandedOver(1, TransferFailure.NOBODY));
+        next().replyTo().tell(new PartitionReply.NotHandedOver(1, TransferFailure.NO_ELIGIBLE_REPLICA));
         first.subList(1, first.size()).forEach(ResignationTest::handedOver);
         assertThat(done.join()).isEqualTo(new Resignation.Result(Resignation.PARALLELISM + 1, 1));
     }
 
     @Test
-    void looksAgainAtTheEndAndAsksNobodyTwice() {
+    void rechecksLeadersAtEndAndTriesEachOnlyOnce() {
         led = partitions(0, 2);
         begin(LONG);
         TransferLeadership first = next();
@@ -98,14 +98,14 @@ class ResignationTest {
     }
 
     @Test
-    void endsWhenItsTimeIsUpWhoeverDoesNotAnswer() {
+    void finishesAtTimeoutIfReplicasDoNotRespond() {
         led = partitions(0, Resignation.PARALLELISM + 5);
         begin(Duration.ofMillis(50));
         assertThat(done.join()).isEqualTo(new Resignation.Result(0, Resignation.PARALLELISM + 5));
     }
 
     @Test
-    void whoLeadsNothingIsDoneAtOnce() {
+    void finishesImmediatelyWithoutLeaders() {
         begin(LONG);
         assertThat(done.join()).isEqualTo(new Resignation.Result(0, 0));
     }

@@ -11,7 +11,7 @@ class RestartBackoffTest {
     private final RestartBackoff backoff = new RestartBackoff();
 
     @Test
-    void theDelayDoublesUpToACapAndOnlyAHealthyRunResetsIt() {
+    void delayDoublesUpToCapAndOnlyHealthyRunResetsIt() {
         assertThat(delaySeconds(8)).containsExactly(0L, 1L, 2L, 4L, 8L, 16L, 30L, 30L);
         assertThat(backoff.next(RestartBackoff.HEALTHY_RUN.minusMillis(1))).hasSeconds(30);
 

@@ -30,7 +30,7 @@ class ResultsPerMessageTest extends WithOneBroker {
             Record.newBuilder().setTimestampMillis(-1).build();
 
     @Test
-    void oneBadRecordFailsAnAtomicRequestAndIsToldApartFromTheOthers() throws IOException {
+    void invalidRecordFailsAtomicRequestAndIsIdentified() throws IOException {
         String topic = newTopic(1);
         StatusRuntimeException thrown = catchThrowableOfType(
                 StatusRuntimeException.class,
@@ -47,7 +47,7 @@ class ResultsPerMessageTest extends WithOneBroker {
     }
 
     @Test
-    void aPartialRequestWritesTheGoodOnesAndTellsTheBadOnes() {
+    void partialRequestWritesValidRecordsAndReportsInvalidOnes() {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("before")));
         Record timed =
@@ -71,7 +71,7 @@ class ResultsPerMessageTest extends WithOneBroker {
     }
 
     @Test
-    void aPartialRequestOfBadRecordsOnlyWritesNothing() {
+    void partialRequestWithOnlyInvalidRecordsWritesNothing() {
         String topic = newTopic(1);
         ProduceResponse response = messages.produce(partial(records(topic, 0, TOO_LARGE, BEFORE_1970)));
 
@@ -82,7 +82,7 @@ class ResultsPerMessageTest extends WithOneBroker {
     }
 
     @Test
-    void oneRecordAndAThousandAreAnsweredAlike() {
+    void everyRecordGetsResultRegardlessOfCount() {
         String topic = newTopic(1);
         for (int count : new int[] {1, 1_000}) {
             Record[] records =
@@ -101,7 +101,7 @@ class ResultsPerMessageTest extends WithOneBroker {
     }
 
     @Test
-    void aBatchIsOneMessage() throws IOException {
+    void batchCountsAsOneMessage() throws IOException {
         String topic = newTopic(1);
         byte[] damaged = batch("damaged").toByteArray();
         damaged[damaged.length - 1] ^= 1;
@@ -131,7 +131,7 @@ class ResultsPerMessageTest extends WithOneBroker {
     }
 
     @Test
-    void batchesWhoseEndsCannotBeFoundFailInBothModes() {
+    void truncatedBatchFailsRequestInBothModes() {
         String topic = newTopic(1);
         Bytes cut = concat(batch("a"), batch("b")).slice(0, batch("a").size() + 65);
 
@@ -141,7 +141,7 @@ class ResultsPerMessageTest extends WithOneBroker {
     }
 
     @Test
-    void anUnknownModeIsRefused() {
+    void unknownModeIsRejected() {
         String topic = newTopic(1);
         ProduceRequest request =
                 records(topic, 0, value("x")).toBuilder().setModeValue(7).build();

@@ -9,8 +9,8 @@ import io.millrace.protocol.v1.AdminServiceGrpc;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.FetchRequest;
-import io.millrace.protocol.v1.GetOffsetsRequest;
-import io.millrace.protocol.v1.GetOffsetsResponse;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.MessageServiceGrpc.MessageServiceBlockingStub;
 import io.millrace.protocol.v1.ProduceRequest;
@@ -22,13 +22,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker that looks every second for what it need not keep. */
+/** Tests retention on a broker that runs the cleanup every second. */
 class RetentionInBrokerTest {
     private static final int RECORDS = 20;
     private static final int RECORD_BYTES = 50_000;
 
     @Test
-    void aTopicKeepsAsMuchAsItSaysAndOthersWhatTheBrokerSays(@TempDir Path directory) throws Exception {
+    void topicRetentionOverridesBrokerDefault(@TempDir Path directory) throws Exception {
         try (TestBroker broker = TestBroker.start(
                 directory,
                 Map.of(
@@ -46,7 +46,7 @@ class RetentionInBrokerTest {
                 }
             }
 
-            // Each record is a segment, and those after the last that goes have so many bytes.
+            // Each record fills one segment. The remaining segments add up to at least the retention size.
             awaitEarliest(messages, "short", RECORDS - 2);
             awaitEarliest(messages, "usual", RECORDS - 5);
             var unused = admin.alterBrokerConfig(AlterBrokerConfigRequest.newBuilder()
@@ -82,9 +82,9 @@ class RetentionInBrokerTest {
                 .build();
     }
 
-    private static GetOffsetsResponse offsets(MessageServiceBlockingStub messages, String topic) {
-        return messages.getOffsets(
-                GetOffsetsRequest.newBuilder().setTopic(topic).setPartition(0).build());
+    private static ListOffsetsResponse offsets(MessageServiceBlockingStub messages, String topic) {
+        return messages.listOffsets(
+                ListOffsetsRequest.newBuilder().setTopic(topic).setPartition(0).build());
     }
 
     private static void awaitEarliest(MessageServiceBlockingStub messages, String topic, long expected) {

@@ -22,7 +22,7 @@ import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
-import io.millrace.protocol.v1.GetOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.Header;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
@@ -44,10 +44,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Everything between a client's socket and the disk, with one broker that is a cluster by itself. */
+/** End-to-end tests from the client's socket to the disk, on a single-broker cluster. */
 class SingleBrokerTest extends WithOneBroker {
     @Test
-    void plainRecordsComeBackAsTheyWereSent() {
+    void plainRecordsRoundTrip() {
         String topic = newTopic(1);
         long before = System.currentTimeMillis();
         Record full = Record.newBuilder()
@@ -75,7 +75,7 @@ class SingleBrokerTest extends WithOneBroker {
 
     @ParameterizedTest
     @EnumSource
-    void compressedBatchesAreKeptAsTheyAreAndReadAsRecordsToo(Compression compression) {
+    void compressedBatchesAreStoredUnchangedAndReadableAsRecords(Compression compression) {
         String topic = newTopic(1);
         String value = "the same again ".repeat(5_000);
         Bytes sent = batch(compression, value, value, value);
@@ -91,14 +91,14 @@ class SingleBrokerTest extends WithOneBroker {
         assertThat(plain.getRecordsList())
                 .extracting(record -> record.getValue().toStringUtf8())
                 .containsExactly(value, value);
-        // A little room holds one record of the many in a compressed batch, and never none.
+        // A small byte limit returns part of a compressed batch, and always at least one record.
         assertThat(messages.fetch(fetch(topic, 0, 0).setMaxBytes(100_000).build())
                         .getRecordsCount())
                 .isEqualTo(1);
     }
 
     @Test
-    void encodedBatchesComeBackAsTheyWereSentButForTheirOffsets() {
+    void encodedBatchesRoundTripExceptForOffsets() {
         String topic = newTopic(1);
         Bytes first = batch("a", "b");
         Bytes second = batch("c");
@@ -118,7 +118,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void aFetchOfRecordsBeginsAtExactlyTheOffsetAskedFor() {
+    void recordFetchStartsAtRequestedOffset() {
         String topic = newTopic(1);
         messages.produce(batches(topic, batch("0", "1", "2", "3")));
 
@@ -128,7 +128,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void aFetchAtTheEndWaitsForTheNextRecord() {
+    void fetchAtLogEndWaitsForNextRecord() {
         String topic = newTopic(1);
         CompletableFuture<FetchResponse> waiting = CompletableFuture.supplyAsync(
                 () -> messages.fetch(fetch(topic, 0, 0).setMaxWaitMillis(20_000).build()));
@@ -139,7 +139,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void aFetchWithoutWaitingAnswersAtOnceWithNothing() {
+    void fetchWithoutWaitReturnsEmptyImmediately() {
         String topic = newTopic(1);
 
         FetchResponse response = messages.fetch(fetch(topic, 0, 0).build());
@@ -149,7 +149,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void aFetchWhoseWaitIsLongerThanItsDeadlineIsAnsweredBeforeTheDeadline() {
+    void fetchReturnsBeforeDeadlineEvenIfMaxWaitIsLonger() {
         String topic = newTopic(1);
 
         FetchResponse response = messages.withDeadlineAfter(2, TimeUnit.SECONDS)
@@ -159,7 +159,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void recordsWithTheSameKeyGoToTheSamePartitionAndThoseWithoutGoAround() {
+    void keyedRecordsShareAPartitionAndUnkeyedGoRoundRobin() {
         String topic = newTopic(3);
         Record keyed = Record.newBuilder().setKey(utf8("customer-7")).build();
 
@@ -174,7 +174,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void aStreamAnswersEachRequestAndSurvivesFailedOnes() throws Exception {
+    void produceStreamRespondsToEachRequestAndSurvivesFailures() throws Exception {
         String topic = newTopic(2);
         Map<Long, ProduceStreamResponse> answers = new HashMap<>();
         CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -224,7 +224,7 @@ class SingleBrokerTest extends WithOneBroker {
         }
     }
 
-    /** What came in a stream of fetches, by the number of its request. */
+    /** The responses of a fetch stream, by correlation id. */
     private static final class Fetched implements StreamObserver<FetchStreamResponse> {
         final Map<Long, CompletableFuture<FetchStreamResponse>> answers = new ConcurrentHashMap<>();
         final CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -257,14 +257,15 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void aStreamOfFetchesAnswersEachWhenThereIsSomethingToTell() throws Exception {
+    void fetchStreamRespondsToEachRequestWhenReady() throws Exception {
         String topic = newTopic(2);
         messages.produce(records(topic, 0, value("a"), value("b")));
         Fetched fetched = new Fetched();
         StreamObserver<FetchStreamRequest> requests =
                 MessageServiceGrpc.newStub(broker.channel()).fetchStream(fetched);
 
-        requests.onNext(inStream(1, fetch(topic, 1, 0).setMaxWaitMillis(60_000))); // waits for its first record
+        // waits for the partition's first record
+        requests.onNext(inStream(1, fetch(topic, 1, 0).setMaxWaitMillis(60_000)));
         requests.onNext(inStream(2, fetch("no-such-topic", 0, 0)));
         requests.onNext(inStream(3, fetch(topic, 0, 7)));
         requests.onNext(inStream(
@@ -288,7 +289,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void metadataAndDescriptionShowATopicAsItIs() {
+    void metadataAndDescriptionReflectTopicState() {
         String topic = newTopic(2);
         messages.produce(records(topic, 1, value("x"), value("y")));
 
@@ -306,7 +307,7 @@ class SingleBrokerTest extends WithOneBroker {
         assertThat(metadata.getTopics(0).getPartitions(1).getLeaderTerm()).isPositive();
         assertThat(described.getPartitions(1).getHighWatermark()).isEqualTo(2);
         assertThat(described.getPartitions(1).getInSyncReplicasList()).containsExactly(1);
-        assertThat(messages.getOffsets(GetOffsetsRequest.newBuilder()
+        assertThat(messages.listOffsets(ListOffsetsRequest.newBuilder()
                                 .setTopic(topic)
                                 .setPartition(1)
                                 .build())
@@ -315,7 +316,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void whenRecordsAreForcedIsTheTopicsChoiceAndToldWithEachAnswer() throws Exception {
+    void flushPolicyIsPerTopicAndReportedInResponse() throws Exception {
         String safe = newTopic(1);
         String quick = newTopicWith(Map.of("flush.policy", "interval", "flush.interval.ms", "20"));
 
@@ -333,7 +334,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void aTopicCreatedAgainAfterItsDeletionIsEmpty() {
+    void recreatedTopicIsEmpty() {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("old")));
         long oldId = topicNamed(topic).getId();
@@ -348,7 +349,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void listingHidesTheClustersOwnTopicsUnlessAsked() {
+    void listingHidesInternalTopicsByDefault() {
         String topic = newTopic(1);
 
         assertThat(admin.listTopics(ListTopicsRequest.getDefaultInstance()).getTopicsList())
@@ -358,7 +359,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void serverReflectionListsTheServices() {
+    void serverReflectionListsServices() {
         // ServerReflectionRequest { string list_services = 7; }
         byte[] listServices = {0x3a, 0};
         String listed = new String(
@@ -370,7 +371,7 @@ class SingleBrokerTest extends WithOneBroker {
     }
 
     @Test
-    void whatATopicTakesOnDiskIsThatOfAllItsPartitions() throws Exception {
+    void topicDiskUsageIsSumOfItsPartitions() throws Exception {
         String topic = newTopic(2);
         messages.produce(records(topic, 0, value("x".repeat(100_000))));
         messages.produce(records(topic, 1, value("x".repeat(200_000))));
@@ -380,11 +381,11 @@ class SingleBrokerTest extends WithOneBroker {
 
         assertThat(disk.path("bytes").asLong()).isBetween(300_000L, 302_000L);
         assertThat(disk.at("/bytesByBroker/1")).isEqualTo(disk.path("bytes"));
-        assertThat(disk.path("silentReplicas").asInt(-1)).isZero();
+        assertThat(disk.path("unresponsiveReplicas").asInt(-1)).isZero();
     }
 
     @Test
-    void inspectionOverHttpShowsEachPartition() throws Exception {
+    void httpInspectionShowsEachPartition() throws Exception {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("x")));
 
@@ -403,7 +404,7 @@ class SingleBrokerTest extends WithOneBroker {
         assertThat(broker.http("/api/v1/topics/" + topic).body()).contains("\"replicationFactor\" : 1");
         assertThat(broker.http("/api/v1/topics").body()).contains(topic);
         assertThat(broker.http("/api/v1/brokers").body()).contains("\"alive\" : true");
-        assertThat(broker.http("/api/v1/controller").body()).contains("RULING");
+        assertThat(broker.http("/api/v1/controller").body()).contains("ACTIVE");
         for (String nowhere : List.of("/", "/nonsense", "/api/v1/nonsense")) {
             assertThat(broker.http(nowhere).statusCode()).isEqualTo(404);
             assertThat(broker.http(nowhere).body()).contains("NOT_FOUND");

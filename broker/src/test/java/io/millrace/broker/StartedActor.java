@@ -10,11 +10,16 @@ import akka.actor.typed.javadsl.Adapter;
 import akka.pattern.Patterns;
 import java.time.Duration;
 
-/** To spawn an actor does not wait for it, and time that a test lets pass before the actor has set its timers is lost on them. */
+/**
+ * A test helper that spawns an actor and waits until it has started. Spawning is asynchronous, and manual time that
+ * passes before the actor sets its timers does not count for them.
+ */
 public final class StartedActor {
     private StartedActor() {}
 
-    /** Returns once its timers are set. The kit's clock may stand still, so what ends the wait for an actor that never starts is another. */
+    /**
+     * Returns once the actor has set its timers. Uses a real-time timeout, because the test kit's clock may be paused.
+     */
     public static <T> ActorRef<T> spawn(ActorTestKit kit, Behavior<T> behavior) {
         ActorRef<T> actor = kit.spawn(behavior);
         Patterns.ask(Adapter.toClassic(actor), new Identify(actor), Duration.ofSeconds(1))

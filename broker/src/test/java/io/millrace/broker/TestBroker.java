@@ -21,7 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
-/** A real broker in this JVM: gRPC and HTTP over loopback, LevelDB, a log on disk. */
+/** A real broker in this JVM, with gRPC and HTTP on loopback, LevelDB, and logs on disk. */
 final class TestBroker implements AutoCloseable {
     private static final long READY_SECONDS_MAX = 60;
 
@@ -50,7 +50,7 @@ final class TestBroker implements AutoCloseable {
         return new TestBroker(Broker.start(settings), settings);
     }
 
-    /** Until both ports are open. */
+    /** Waits until the client port and the HTTP port are open. */
     void awaitServing() throws Exception {
         awaitPort(settings.frontDoor().address());
         awaitPort(settings.http().address());

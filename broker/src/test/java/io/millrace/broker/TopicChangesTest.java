@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** The controller is a probe that does not always answer. */
+/** Tests the client against a probe controller that does not always respond. */
 class TopicChangesTest {
     private static final Duration LONG = Duration.ofMinutes(2);
     private static final Duration ASK_AGAIN_AFTER = Duration.ofSeconds(5);
@@ -35,7 +35,7 @@ class TopicChangesTest {
     }
 
     @Test
-    void aQuestionThatDiedWithItsControllerIsAskedAgain() {
+    void requestLostWithControllerIsRetried() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
         next(); // lost
         again().replyTo().tell(new ControllerReply.TopicDeleted("orders", 7, 8));
@@ -44,7 +44,7 @@ class TopicChangesTest {
     }
 
     @Test
-    void whatStillWaitsIsNotAskedForAgain() {
+    void pendingRequestIsNotRetried() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
         ControllerCommand.DeleteTopic asked = next();
         for (int i = 0; i < 3; i++) {
@@ -61,7 +61,7 @@ class TopicChangesTest {
     }
 
     @Test
-    void whatIsDoneIsSaidWhenThisBrokerKnowsItToo() {
+    void completesOnlyAfterLocalMetadataHasTheChange() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
         next().replyTo().tell(new ControllerReply.TopicDeleted("orders", 7, 101));
         time.expectNoMessageFor(Duration.ofSeconds(1), controller);
@@ -76,18 +76,18 @@ class TopicChangesTest {
     }
 
     @Test
-    void whenItIsAskedAgainATopicThatWasMadeSinceIsLeftAlone() {
+    void retryDoesNotDeleteRecreatedTopic() {
         var unused = changes.delete("orders", LONG);
-        assertThat(next().idMax()).as("whichever there is").isZero();
-        appliedIndex.set(105); // the topic is deleted, and made anew
+        assertThat(next().idMax()).as("the first attempt accepts any topic id").isZero();
+        appliedIndex.set(105); // the topic is deleted and recreated
 
         assertThat(again().idMax()).isEqualTo(100);
     }
 
     @Test
-    void aTopicThatIsGoneWhenItIsAskedAgainMayHaveBeenDeletedByTheFirstQuestion() {
+    void unknownTopicOnRetryMeansUnknownOutcome() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
-        next(); // done, but its answer is lost
+        next(); // succeeds, but the response is lost
         again().replyTo().tell(new ControllerReply.UnknownTopic("orders"));
 
         assertThatThrownBy(deleted::join)
@@ -98,7 +98,7 @@ class TopicChangesTest {
     }
 
     @Test
-    void theAnswerToTheFirstQuestionIsTakenAsItIs() {
+    void errorOnFirstAttemptIsReturnedUnchanged() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
 
         next().replyTo().tell(new ControllerReply.UnknownTopic("orders"));
@@ -109,9 +109,9 @@ class TopicChangesTest {
     }
 
     @Test
-    void aNextControllerThatCannotAnswerYetIsAskedAgain() {
+    void retriesWhileNewControllerIsUnavailable() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
-        next(); // done, but its answer is lost
+        next(); // succeeds, but the response is lost
         again().replyTo().tell(new ControllerReply.Unavailable("just taking over"));
         again().replyTo().tell(new ControllerReply.TopicDeleted("orders", 7, 8));
 
@@ -119,7 +119,7 @@ class TopicChangesTest {
     }
 
     @Test
-    void whatMayHaveBeenDoneIsAskedForAgain() {
+    void unknownOutcomeIsRetried() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
         next().replyTo().tell(new ControllerReply.OutcomeUnknown());
         again().replyTo().tell(new ControllerReply.TopicDeleted("orders", 7, 8));
@@ -128,9 +128,9 @@ class TopicChangesTest {
     }
 
     @Test
-    void ifThereIsNoOtherAnswerTheOutcomeIsUnknown() {
+    void timeoutAfterLostRequestMeansUnknownOutcome() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
-        next(); // perhaps done
+        next(); // may have succeeded
         again().replyTo().tell(new ControllerReply.Unavailable("just taking over"));
         time.timePasses(LONG);
 
@@ -140,7 +140,7 @@ class TopicChangesTest {
     }
 
     @Test
-    void aControllerThatCannotAnswerTheFirstQuestionSurelyDidNothing() {
+    void unavailableOnFirstAttemptIsDefiniteFailure() {
         CompletableFuture<Void> deleted = changes.delete("orders", LONG).toCompletableFuture();
 
         next().replyTo().tell(new ControllerReply.Unavailable("no majority"));
@@ -150,7 +150,7 @@ class TopicChangesTest {
                 .isInstanceOf(Failure.ControllerUnavailable.class));
     }
 
-    /** The repeated request, after the controller has said that it does not have the original. */
+    /** Returns the retried request, after responding that the controller does not have the original. */
     private ControllerCommand.DeleteTopic again() {
         return controller.awaitAssert(LONG, () -> {
             time.timePasses(ASK_AGAIN_AFTER);

@@ -44,7 +44,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.io.TempDir;
 
-/** One real broker for all tests of a class, and the clients and requests that they use. */
+/** A base class that runs one real broker for all tests of a class, and provides clients and request builders. */
 abstract class WithOneBroker {
     static final AtomicInteger TOPICS = new AtomicInteger();
     static final int MIB = 1 << 20;
@@ -98,10 +98,10 @@ abstract class WithOneBroker {
                 broker.channel(), rawMethod(method, MethodDescriptor.MethodType.UNARY), CallOptions.DEFAULT, request);
     }
 
-    /** Sends a message and does not say that it was the last; how the call ends. */
+    /** Sends a message without half-closing the call, and returns the status that the call ends with. */
     static StatusRuntimeException rawCallLeftOpen(String method, byte[] request) {
         CompletableFuture<StatusRuntimeException> end = new CompletableFuture<>();
-        // Only of these does gRPC send the message before it knows whether there is another.
+        // Only in a streaming call does gRPC send the message before the half-close.
         ClientCall<byte[], byte[]> call = broker.channel()
                 .newCall(rawMethod(method, MethodDescriptor.MethodType.CLIENT_STREAMING), CallOptions.DEFAULT);
         call.start(

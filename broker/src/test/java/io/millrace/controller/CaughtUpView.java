@@ -3,7 +3,7 @@ package io.millrace.controller;
 import io.millrace.controller.metadata.ClusterMetadata;
 import java.util.Optional;
 
-/** A view that nobody keeps up to date but the test. */
+/** A factory for metadata views that are caught up, and that only the test updates. */
 public final class CaughtUpView {
     private CaughtUpView() {}
 

@@ -30,20 +30,20 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** {@code millrace}: the commands, and what is common to them. */
+/** The entry point of the {@code millrace} CLI. It builds the command tree and handles errors. */
 @Command(
         name = "millrace",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "A distributed message queue: topics, partitions, offsets.",
+        description = "Run, use and manage Millrace, a distributed message queue.",
         footer = {
             "",
-            "'millrace COMMAND --help' explains a command. To begin: millrace quickstart",
+            "Run 'millrace COMMAND --help' for details, or 'millrace quickstart' to try it.",
             "",
-            "Exit status: 0 done, 1 failed, 2 wrong usage."
+            "Exit status: 0 success, 1 failure, 2 usage error."
         })
 public final class MillraceCli implements Runnable {
-    /** Held, since the log manager forgets loggers that nobody has, and their levels with them. */
+    /** A strong reference, because the log manager discards unreferenced loggers together with their levels. */
     private static final Logger GRPC_LOG = Logger.getLogger("io.grpc");
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -52,21 +52,24 @@ public final class MillraceCli implements Runnable {
 
     private MillraceCli() {}
 
-    /** Runs one command and ends the process with its status. */
+    /** Runs one command and exits with its status. */
     public static void main(String[] args) {
         silenceGrpc();
         System.exit(run(Console.ofProcess(), args));
     }
 
-    /** It warns of an address that is not found with a stack trace an attempt; the command says it once, in a line. */
+    /**
+     * Turns off gRPC's logging. It prints a stack trace for every failed name lookup, which the command reports in one
+     * line.
+     */
     private static void silenceGrpc() {
         GRPC_LOG.setLevel(Level.OFF);
     }
 
-    /** Runs one command; returns its exit status. */
+    /** Runs one command and returns its exit status. */
     public static int run(Console console, String... args) {
         CommandLine commandLine = commandLine(console);
-        // Printed when the command is done: help goes through these, data does not.
+        // Help text goes through these writers and is flushed at the end. Data bypasses them.
         PrintWriter out = new PrintWriter(new OutputStreamWriter(console.out(), StandardCharsets.UTF_8));
         PrintWriter err = new PrintWriter(console.err(), true, StandardCharsets.UTF_8);
         commandLine.setOut(out).setErr(err);
@@ -78,7 +81,7 @@ public final class MillraceCli implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "no command given");
+        throw new ParameterException(spec.commandLine(), "missing command");
     }
 
     static CommandLine commandLine(Console console) {
@@ -122,20 +125,23 @@ public final class MillraceCli implements Runnable {
             String first = unmatched.getUnmatched().get(0);
             boolean needsCommand =
                     !e.getCommandLine().getCommandSpec().subcommands().isEmpty();
-            return needsCommand ? "there is no command '" + first + "'" : "'" + first + "' is one argument too many";
+            return needsCommand ? "unknown command '" + first + "'" : "unexpected argument '" + first + "'";
         }
         if (e instanceof UnmatchedArgumentException unmatched && unmatched.isUnknownOption()) {
             String option = unmatched.getUnmatched().get(0);
             boolean isOfACommand = e.getCommandLine().getSubcommands().values().stream()
                     .anyMatch(command -> command.getCommandSpec().findOption(nameOf(option)) != null);
             if (isOfACommand) {
-                return "'" + option + "' goes after the command";
+                return "'" + option + "' must come after the command";
             }
         }
         return String.valueOf(e.getMessage());
     }
 
-    /** {@code -b} of {@code -bhost:1}, {@code --bootstrap} of {@code --bootstrap=host:1}. */
+    /**
+     * Returns an option's name without its value: {@code -b} for {@code -bhost:1}, and {@code --timeout} for
+     * {@code --timeout=5s}.
+     */
     private static String nameOf(String option) {
         int value = option.startsWith("--") ? option.indexOf('=') : Math.min(2, option.length());
         return value < 0 ? option : option.substring(0, value);
@@ -153,7 +159,7 @@ public final class MillraceCli implements Runnable {
             console.err().println("millrace: " + failure.getMessage());
             return ExitStatus.FAILED;
         }
-        // A fault of ours: with its stack, which picocli prints.
+        // An unexpected exception is a bug. Let picocli print its stack trace.
         throw thrown;
     }
 }

@@ -112,8 +112,8 @@ class CliTest {
     }
 
     @Test
-    void aTopicMayHaveSettingsOfItsOwn() {
-        run("topic", "create", "logs", "-s", "flush.policy=interval", "--setting", "flush.interval.ms=50");
+    void topicCreateAcceptsSettings() {
+        run("topic", "create", "logs", "-s", "flush.policy=interval", "--config", "flush.interval.ms=50");
         assertThat(run("topic", "describe", "logs").out().lines())
                 .contains("flush.interval.ms=50, flush.policy=interval");
         assertThat(run("topic", "describe", "logs", "--json").out())
@@ -121,7 +121,7 @@ class CliTest {
     }
 
     @Test
-    void brokersAreNamedForEachPartition() {
+    void topicCreateAcceptsAReplicaAssignment() {
         assertThat(run("topic", "create", "placed", "--assign", "1=2,3", "--assign", "0=1,2")
                         .status())
                 .isZero();
@@ -132,7 +132,7 @@ class CliTest {
     }
 
     @Test
-    void aTopicThatExistsIsAnErrorUnlessToldOtherwise() {
+    void existingOrMissingTopicIsAnErrorUnlessIgnoredByOption() {
         cluster.createTopic("orders", 1);
         Result refused = run("topic", "create", "orders");
         assertThat(refused.status()).isEqualTo(1);
@@ -146,7 +146,7 @@ class CliTest {
     }
 
     @Test
-    void theClusterShowsItsBrokers() {
+    void clusterCommandListsTheBrokers() {
         cluster.broker(3).kill();
         Result result = run("cluster");
         assertThat(result.status()).isZero();
@@ -157,7 +157,7 @@ class CliTest {
     }
 
     @Test
-    void theStatusOfTheClusterIsPutTogetherFromWhatEachBrokerSays() throws Exception {
+    void clusterStatusMergesTheReportsOfAllBrokers() throws Exception {
         cluster.createTopic("orders", 2);
         cluster.broker(3).kill();
 
@@ -178,14 +178,14 @@ class CliTest {
         JsonNode json =
                 new ObjectMapper().readTree(run("cluster", "status", "--json").out());
         assertThat(json.path("status").asText()).isEqualTo("WARNING");
-        assertThat(json.path("brokers").get(2).path("answers").asBoolean()).isFalse();
+        assertThat(json.path("brokers").get(2).path("responsive").asBoolean()).isFalse();
         assertThat(json.path("problems").findValuesAsText("problem")).containsExactly("BROKER_DOWN");
         assertThat(json.path("problems").findValuesAsText("since")).contains("1970-01-01T00:00:01Z");
         assertThat(json.path("topics").get(0).path("partitions")).hasSize(2);
     }
 
     @Test
-    void theStatusIsShownAgainAndAgainUntilInterrupted() throws Exception {
+    void clusterStatusWatchRefreshesUntilInterrupted() throws Exception {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         CountDownLatch shownTwice = new CountDownLatch(2);
         OutputStream seen = new OutputStream() {
@@ -222,7 +222,7 @@ class CliTest {
     }
 
     @Test
-    void linesGoInAndComeOutByteForByte() {
+    void produceAndConsumePreserveEveryByte() {
         cluster.createTopic("bytes", 1);
         byte[] input = new byte[300_000];
         new Random(7).nextBytes(input);
@@ -238,7 +238,7 @@ class CliTest {
     }
 
     @Test
-    void aLastLineWithoutLineFeedAndEmptyLinesAreRecords() {
+    void emptyLinesAndAnUnterminatedLastLineAreRecords() {
         cluster.createTopic("lines", 1);
         run("a\n\n\r\nlast".getBytes(UTF_8), "produce", "lines");
         assertThat(cluster.values("lines", 0)).containsExactly("a", "", "\r", "last");
@@ -246,17 +246,17 @@ class CliTest {
     }
 
     @Test
-    void manyLinesTakeFewRequestsAndKeepTheirOrder() {
+    void manyLinesAreBatchedAndKeepTheirOrder() {
         cluster.createTopic("lines", 1);
         String text =
                 IntStream.range(0, 200_000).mapToObj(i -> "line " + i + "\n").collect(Collectors.joining());
         assertThat(run(text.getBytes(UTF_8), "produce", "lines").status()).isZero();
-        assertThat(cluster.produceLog()).hasSizeLessThan(20_000); // how few depends on how fast they are answered
+        assertThat(cluster.produceLog()).hasSizeLessThan(20_000); // the exact number depends on the response time
         assertThat(run("consume", "lines", "--until-end").out()).isEqualTo(text);
     }
 
     @Test
-    void keysAreCutAtTheFirstSeparator(@TempDir Path directory) throws IOException {
+    void keysAreSplitAtTheFirstSeparator(@TempDir Path directory) throws IOException {
         cluster.createTopic("pairs", 1);
         Path file = Files.writeString(directory.resolve("pairs"), "a\t1\t2\nb\t\n");
         assertThat(run("produce", "pairs", "--file", file.toString(), "--key-separator", "\\t")
@@ -268,12 +268,12 @@ class CliTest {
 
         Result bad = run("c=1\nno key\nd=2\n".getBytes(UTF_8), "produce", "pairs", "-K", "=");
         assertThat(bad.status()).isEqualTo(1);
-        assertThat(bad.err()).contains("1 record acknowledged").contains("line 2 has no key separator");
+        assertThat(bad.err()).contains("1 record acknowledged").contains("stopped at line 2: it has no key separator");
         assertThat(cluster.values("pairs", 0)).containsExactly("1\t2", "", "1");
     }
 
     @Test
-    void aLineThatIsRefusedStopsTheReadingAndIsNamed() {
+    void rejectedLineStopsProduceAndIsReportedByNumber() {
         cluster.createTopic("lines", 1);
         cluster.limitRequestsTo(200);
         Result result = run(("a\nb\n" + "x".repeat(300) + "\nd\n").getBytes(UTF_8), "produce", "lines");
@@ -284,7 +284,7 @@ class CliTest {
 
     @Test
     @Timeout(60)
-    void aLineThatIsRefusedEndsTheCommandThoughNoOtherComes() throws IOException {
+    void rejectedLineEndsProduceEvenIfTheInputIsIdle() throws IOException {
         cluster.createTopic("lines", 1);
         cluster.limitRequestsTo(200);
         try (PipedOutputStream writer = new PipedOutputStream();
@@ -298,7 +298,7 @@ class CliTest {
     }
 
     @Test
-    void aBatchWhoseAnswerWasLostIsThereOnce() {
+    void batchWithLostResponseIsWrittenOnce() {
         cluster.createTopic("lines", 1);
         cluster.nextProduce(append -> {
             append.run();
@@ -314,7 +314,7 @@ class CliTest {
     }
 
     @Test
-    void readingStartsAndStopsWhereItIsTold() {
+    void consumeHonorsStartAndStopOptions() {
         cluster.createTopic("lines", 1);
         run("0\n1\n2\n3\n4\n".getBytes(UTF_8), "produce", "lines");
         cluster.trim("lines", 0, 1);
@@ -330,14 +330,14 @@ class CliTest {
 
         Result outOfRange = run("consume", "lines", "-e", "--offset", "0");
         assertThat(outOfRange.status()).isEqualTo(1);
-        assertThat(outOfRange.err()).contains("offsets 1 to 5 can be read");
+        assertThat(outOfRange.err()).contains("valid offsets are 1 to 5");
         Result beyond = run("consume", "lines", "-e", "--offset", "6");
         assertThat(beyond.status()).isEqualTo(1);
-        assertThat(beyond.err()).contains("offsets 1 to 5 can be read");
+        assertThat(beyond.err()).contains("valid offsets are 1 to 5");
     }
 
     @Test
-    void readingStartsAtATime() {
+    void consumeStartsAtATimestamp() {
         cluster.createTopic("lines", 1);
         run("0\n1\n2\n".getBytes(UTF_8), "produce", "lines");
         String first = run("consume", "lines", "-e", "--format", "%T\\n")
@@ -355,7 +355,7 @@ class CliTest {
     }
 
     @Test
-    void aGroupGoesOnWhereItHasCommitted() {
+    void groupResumesAtItsCommittedOffset() {
         cluster.createTopic("lines", 1);
         run("0\n1\n2\n3\n".getBytes(UTF_8), "produce", "lines");
         assertThat(run("consume", "lines", "--group", "billing", "-n", "3").out())
@@ -365,17 +365,17 @@ class CliTest {
     }
 
     @Test
-    void aReadingBenchReadsAllThatIsThere() {
+    void readBenchmarkReadsAllExistingRecords() {
         cluster.createTopic("load", 2);
         run("a\nbc\n".getBytes(UTF_8), "produce", "load", "--partition", "0");
         run("def\n".getBytes(UTF_8), "produce", "load", "--partition", "1");
         assertThat(run("bench", "load", "--read").out()).startsWith("3 records read in ");
-        assertThat(run("bench", "load", "--read", "--any-replica", "--json").out())
+        assertThat(run("bench", "load", "--read", "--follower-read", "--json").out())
                 .contains("\"recordsRead\":3,\"bytesRead\":6");
     }
 
     @Test
-    void allPartitionsAreReadUnlessOneIsNamed() {
+    void consumeReadsAllPartitionsUnlessSomeAreSelected() {
         cluster.createTopic("spread", 3);
         for (int partition = 0; partition < 3; partition++) {
             run((partition + "\n").getBytes(UTF_8), "produce", "spread", "--partition", "" + partition);
@@ -388,7 +388,7 @@ class CliTest {
     }
 
     @Test
-    void formatsShowWhatIsAskedFor() {
+    void consumeSupportsTemplatesAndJson() {
         cluster.createTopic("pairs", 1);
         run("k=v".getBytes(UTF_8), "produce", "pairs", "-K", "=");
         run(new byte[] {(byte) 0xff, '\n'}, "produce", "pairs");
@@ -408,7 +408,7 @@ class CliTest {
     }
 
     @Test
-    void aReaderThatGoesAwayEndsTheCommandQuietly() {
+    void closedPipeEndsTheCommandSilently() {
         cluster.createTopic("lines", 1);
         run("a\n".getBytes(UTF_8), "produce", "lines");
         Result result =
@@ -418,7 +418,7 @@ class CliTest {
     }
 
     @Test
-    void whatIsToBeDoneIsDoneAlsoIfNobodyReadsAboutIt() {
+    void deleteFinishesEvenIfStdoutIsClosed() {
         cluster.createTopic("first", 1);
         cluster.createTopic("second", 1);
         Result result = run(
@@ -434,7 +434,7 @@ class CliTest {
     }
 
     @Test
-    void aFullDiskIsAnError() {
+    void fullDiskOnStdoutIsAnError() {
         OutputStream full = new OutputStream() {
             @Override
             public void write(int b) throws IOException {
@@ -447,7 +447,7 @@ class CliTest {
     }
 
     @Test
-    void nobodyThereIsSaidSoonAndWithWhatToDo() {
+    void unreachableClusterIsReportedWithAdvice() {
         cluster.close();
         Result result = run("cluster", "--timeout", "200ms");
         assertThat(result.status()).isEqualTo(1);
@@ -459,24 +459,24 @@ class CliTest {
     }
 
     @Test
-    void anOptionBeforeTheCommandIsSaidToGoAfterIt() {
-        for (String option : new String[] {"-b", "--bootstrap=x:1", "-bx:1"}) {
+    void optionBeforeTheCommandGetsAHelpfulError() {
+        for (String option : new String[] {"-b", "--bootstrap-server=x:1", "-bx:1"}) {
             Result result = run(option, "cluster");
             assertThat(result.status()).isEqualTo(2);
-            assertThat(result.err()).contains("'" + option + "' goes after the command");
+            assertThat(result.err()).contains("'" + option + "' must come after the command");
         }
         assertThat(run("--frob", "cluster").err()).contains("Unknown option: '--frob'");
     }
 
     @Test
-    void producingNothingToATopicThatDoesNotExistFailsAsWell() {
+    void produceToAMissingTopicFailsEvenWithEmptyInput() {
         Result result = run("produce", "nowhere", "--file", "/dev/null");
         assertThat(result.status()).isEqualTo(1);
         assertThat(result.err()).contains("nowhere");
     }
 
     @Test
-    void whatIsProducedCompressedIsConsumedAsItWas() {
+    void compressedRecordsAreConsumedUnchanged() {
         cluster.createTopic("packed", 1);
         String line = "the same again ".repeat(100);
         for (String codec : new String[] {"none", "gzip", "snappy", "lz4", "zstd", "auto"}) {
@@ -493,9 +493,9 @@ class CliTest {
     }
 
     @Test
-    void aHostThatDoesNotExistIsSaidInOneLine() {
-        // Time enough for a name server on a busy machine; it gives up after its time for a first contact.
-        Result result = run("cluster", "--bootstrap", "no-such-host.invalid:9092", "--timeout", "60s");
+    void unknownHostIsReportedInOneLine() {
+        // A long timeout allows for slow DNS on a busy machine. The command still fails at the first-contact timeout.
+        Result result = run("cluster", "--bootstrap-server", "no-such-host.invalid:9092", "--timeout", "60s");
         assertThat(result.status()).isEqualTo(1);
         assertThat(result.err().lines())
                 .singleElement()
@@ -504,7 +504,7 @@ class CliTest {
     }
 
     @Test
-    void aBrokerThatIsNotReadySaysInWordsWhatIsMissing() throws IOException {
+    void waitReadyPrintsTheUnmetConditions() throws IOException {
         HttpServer http = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         http.createContext("/ready", exchange -> {
             byte[] body =
@@ -528,12 +528,12 @@ class CliTest {
     }
 
     @Test
-    void aLeaderIsWaitedForAsLongAsAnyPartitionGetsOne() {
+    void waitLeadersWaitsWhileAnyElectionMakesProgress() {
         cluster.createTopic("quickstart", 1);
         cluster.createTopic("orders", 2);
         cluster.moveLeader("orders", 1, null);
         assertThat(run("wait-leaders", "quickstart").err())
-                .as("another's is not waited for")
+                .as("does not wait for the leaders of other topics")
                 .isEmpty();
 
         cluster.moveLeader("quickstart", 0, null);
@@ -560,11 +560,11 @@ class CliTest {
         assertThat(stuck.status()).isEqualTo(1);
         assertThat(stuck.err())
                 .endsWith(
-                        "millrace: quickstart has no leader that answers, and no other partition gets one; see 'millrace cluster status'\n");
+                        "millrace: timed out waiting for the leaders of quickstart: elections are making no progress;" + " see 'millrace cluster status'\n");
     }
 
     @Test
-    void wrongUsageIsStatusTwoAndOneLine() {
+    void usageErrorPrintsOneLineAndExitsWithStatusTwo() {
         for (String[] args : new String[][] {
             {},
             {"frobnicate"},
@@ -575,8 +575,8 @@ class CliTest {
             {"group", "reset-offsets", "readers", "--to", "yesterday"},
             {"topic", "create"},
             {"topic", "create", "x", "--partitions", "many"},
-            {"topic", "create", "x", "--setting", "flush.policy"},
-            {"cluster", "--bootstrap", "host:port"},
+            {"topic", "create", "x", "--config", "flush.policy"},
+            {"cluster", "--bootstrap-server", "host:port"},
             {"cluster", "--timeout", "soon"},
             {"consume", "x", "--from-beginning", "--offset", "1"},
             {"consume", "x", "--from-timestamp", "yesterday"},
@@ -601,7 +601,7 @@ class CliTest {
     }
 
     @Test
-    void everyCommandExplainsItself() {
+    void everyCommandHasHelp() {
         for (String[] args : new String[][] {
             {"--help"},
             {"topic", "--help"},

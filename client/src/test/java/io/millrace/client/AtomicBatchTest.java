@@ -29,7 +29,7 @@ class AtomicBatchTest {
     }
 
     @Test
-    void aRetriedBatchIsWrittenOnceAndInOrderWithOtherSends() {
+    void retriedBatchIsWrittenOnceAndInOrderWithOtherSends() {
         cluster.createTopic("orders", 1);
         cluster.nextProduce(FakeCluster.Append::run, append -> {
             append.run();
@@ -51,7 +51,7 @@ class AtomicBatchTest {
     }
 
     @Test
-    void aBatchIsOneRequestEvenIfItExceedsTheBatchSize() {
+    void batchIsOneRequestEvenIfItExceedsTheBatchSize() {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
 
@@ -61,7 +61,7 @@ class AtomicBatchTest {
     }
 
     @Test
-    void aRejectedBatchIsNotSplitAndLeavesNoSequenceGap() {
+    void rejectedBatchIsNotSplitAndLeavesNoSequenceGap() {
         cluster.createTopic("orders", 1);
         cluster.limitRequestsTo(5_000);
         Producer producer = fixture.client.newProducer();
@@ -78,7 +78,7 @@ class AtomicBatchTest {
     }
 
     @Test
-    void recordsWithoutKeyOrPartitionGoWhereTheOthersGo() {
+    void recordsWithoutKeyOrPartitionFollowTheRestOfTheBatch() {
         cluster.createTopic("orders", 8);
         Producer producer = fixture.client.newProducer();
 
@@ -88,7 +88,7 @@ class AtomicBatchTest {
     }
 
     @Test
-    void aBatchThatSpansPartitionsFailsWithoutARequest() {
+    void batchThatSpansPartitionsFailsWithoutARequest() {
         cluster.createTopic("orders", 2);
         Producer producer = fixture.client.newProducer();
 
@@ -100,7 +100,7 @@ class AtomicBatchTest {
     }
 
     @Test
-    void aBatchReservesAndReleasesBufferSpaceAsAWhole() {
+    void batchReservesAndReleasesBufferSpaceAsAWhole() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(1024).withBufferBytesMax(5_000));

@@ -15,7 +15,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** A cluster of three, a client on virtual time, and what tests do with them. */
+/** A test fixture with a fake cluster of three brokers and a client on virtual time. */
 public final class ClientFixture implements AutoCloseable {
     final FakeCluster cluster = new FakeCluster(3);
     final TestTimers timers = new TestTimers();
@@ -23,7 +23,7 @@ public final class ClientFixture implements AutoCloseable {
     private final AtomicBoolean wantsMemory = new AtomicBoolean();
     final MillraceClient client = client(Duration.ofSeconds(10));
 
-    /** There is not enough of it for the next connection that is to be made, and then there is again. */
+    /** Makes the next connection attempt fail with an {@code OutOfMemoryError}. */
     void wantMemoryOnce() {
         wantsMemory.set(true);
     }
@@ -32,7 +32,7 @@ public final class ClientFixture implements AutoCloseable {
         return client(attemptTimeout, Duration.ZERO);
     }
 
-    /** @param connecting how long it takes until a connection is made or refused */
+    /** @param connectDelay the time until a connection is established or refused */
     MillraceClient client(Duration attemptTimeout, Duration connecting) {
         return client(attemptTimeout, connecting, "");
     }
@@ -55,7 +55,7 @@ public final class ClientFixture implements AutoCloseable {
                 address -> {
                     timers.pass(connecting);
                     if (wantsMemory.getAndSet(false)) {
-                        throw new OutOfMemoryError("as the test wants it");
+                        throw new OutOfMemoryError("injected by the test");
                     }
                     return NettyChannelBuilder.forAddress(address.host(), address.port())
                             .usePlaintext()

@@ -74,7 +74,7 @@ class ConsumerTest {
         }
     }
 
-    /** What is polled until there are so many. */
+    /** Polls until the given number of values has arrived, and returns them. */
     private static List<String> values(Consumer consumer, int count) {
         List<String> values = new ArrayList<>();
         while (values.size() < count) {
@@ -103,18 +103,18 @@ class ConsumerTest {
     }
 
     @Test
-    void whoNobodyEverAnswersIsToldSo() {
+    void pollFailsIfNoBrokerHasEverResponded() {
         cluster.close();
         Consumer consumer = fixture.client.newConsumer();
         consumer.assign(List.of(new TopicPartition("orders", 0)));
         assertThatThrownBy(() -> consumer.poll(Duration.ofMinutes(1)))
                 .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.reason())
                         .isEqualTo(FailureReason.CONNECTION_FAILED))
-                .hasMessageContaining("no broker has ever answered at 127.0.0.1:");
+                .hasMessageContaining("cannot reach any broker at 127.0.0.1:");
     }
 
     @Test
-    void recordsOfEachPartitionComeInOrderFromTheirLeaders() {
+    void recordsOfEachPartitionArriveInOrderFromItsLeader() {
         cluster.createTopic("orders", 2);
         cluster.strictLeaders();
         produce(FIRST, "a", "b", "c");
@@ -135,7 +135,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aPollMayWaitForEver() {
+    void pollAcceptsAnInfiniteTimeout() {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(FIRST);
         CompletableFuture<List<ConsumerRecord>> polled =
@@ -145,7 +145,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aPollWaitsForTheNextRecordAndIsEmptyWithoutOne() {
+    void pollWaitsForTheNextRecordAndReturnsEmptyOnTimeout() {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(FIRST);
         assertThat(consumer.poll(Duration.ofMillis(1))).isEmpty();
@@ -156,7 +156,7 @@ class ConsumerTest {
 
     @ParameterizedTest
     @EnumSource(BatchCompression.class)
-    void batchesOfEveryCodecAreRead(BatchCompression compression) {
+    void readsBatchesOfEveryCodec(BatchCompression compression) {
         cluster.createTopic("orders", 1);
         try (Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withCompression(compression))) {
             for (String value : numbered(50)) {
@@ -168,13 +168,13 @@ class ConsumerTest {
     }
 
     @Test
-    void aPollGivesNoMoreThanItMayAndPartitionsTakeTurns() {
+    void pollRespectsRecordLimitAndRotatesPartitions() {
         cluster.createTopic("orders", 2);
         produce(FIRST, numbered(10));
         produce(SECOND, numbered(10));
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withPollRecordsMax(4), FIRST, SECOND);
         consumer.seekToBeginning();
-        await(() -> cluster.fetchLog().size() == 4); // each was answered, and asked for more
+        await(() -> cluster.fetchLog().size() == 4); // each partition got a response and sent its next fetch
         List<ConsumerRecord> first = consumer.poll(PATIENCE);
         List<ConsumerRecord> second = consumer.poll(PATIENCE);
         assertThat(first).hasSize(4);
@@ -183,7 +183,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aConsumerBeginsWhereItIsTold() {
+    void seekSetsThePosition() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(5));
         Consumer consumer = consumer(FIRST);
@@ -199,7 +199,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aConsumerBeginsAtATime() {
+    void seekToTimestampStartsAtTheFirstRecordAtOrAfterIt() {
         cluster.createTopic("orders", 1);
         try (Producer producer = fixture.client.newProducer()) {
             for (long at : List.of(1_000L, 2_000L, 3_000L)) {
@@ -215,7 +215,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aPausedPartitionGivesNothingUntilItIsResumedAndLosesNothing() {
+    void pausedPartitionReturnsNothingUntilResumedAndLosesNoRecords() {
         cluster.createTopic("orders", 2);
         produce(FIRST, numbered(3));
         Consumer consumer = consumer(FIRST, SECOND);
@@ -228,9 +228,9 @@ class ConsumerTest {
         assertThat(values(consumer, 3)).containsExactly(numbered(3));
     }
 
-    /** Nobody polls: what waits stays within its bound, whatever there is to read. */
+    /** Without polls, the buffered data stays within its limit however much is available. */
     @Test
-    void whatIsFetchedAheadIsBoundedForEachPartition() {
+    void prefetchIsBoundedPerPartition() {
         cluster.createTopic("orders", 1);
         String large = "x".repeat(10_000);
         produce(FIRST, IntStream.range(0, 20).mapToObj(i -> large).toArray(String[]::new));
@@ -248,17 +248,17 @@ class ConsumerTest {
     }
 
     @Test
-    void partitionsShareWhatMayBeFetchedAheadInAll() {
+    void partitionsShareTheTotalPrefetchBuffer() {
         cluster.createTopic("orders", 2);
         produce(FIRST, Collections.nCopies(6, "x".repeat(10_000)).toArray(String[]::new));
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withBufferBytesMax(50_000), FIRST, SECOND);
         for (int poll = 0; poll < 3; poll++) {
-            assertThat(consumer.poll(PATIENCE)).as("what fits into half of it").hasSize(2);
+            assertThat(consumer.poll(PATIENCE)).as("records that fit into half of the buffer").hasSize(2);
         }
     }
 
     @Test
-    void anOffsetThatIsNotThereIsResetAsThePolicySays() {
+    void outOfRangeOffsetIsResetAccordingToTheStrategy() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(5));
         cluster.trim("orders", 0, 2);
@@ -281,9 +281,9 @@ class ConsumerTest {
         assertThat(values(strict, 1)).containsExactly("v4");
     }
 
-    /** A record that waits for room among the workers was taken for one that the application had left behind. */
+    /** Regression test: a record that was waiting for worker queue space was mistaken for one abandoned by a seek. */
     @Test
-    void whatWasFetchedBeforeTheLogWasTrimmedIsHandledAllTheSame() {
+    void recordsFetchedBeforePrefixTruncationAreStillHandled() {
         cluster.createTopic("orders", 1);
         String large = "x".repeat(10_000);
         produce(FIRST, IntStream.range(0, 10).mapToObj(i -> i + large).toArray(String[]::new));
@@ -307,7 +307,7 @@ class ConsumerTest {
     }
 
     @Test
-    void nothingBehindADamagedBatchIsGivenOutUntilTheApplicationSeeks() {
+    void corruptBatchBlocksLaterRecordsUntilSeek() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a", "b", "c");
         cluster.damage("orders", 0, 1);
@@ -321,23 +321,23 @@ class ConsumerTest {
         assertThat(values(consumer, 2)).containsExactly("c", "d");
     }
 
-    /** Whether or not the last answer was about the old one, which is gone then. */
+    /** Repeated because the fetch in flight may or may not be served from the deleted topic. */
     @RepeatedTest(3)
-    void aTopicOfTheSameNameIsReadFromItsBeginning() {
+    void recreatedTopicIsReadFromTheBeginning() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a", "b");
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withFetchWaitMax(Duration.ofSeconds(1)), FIRST);
         assertThat(values(consumer, 2)).containsExactly("a", "b");
-        await(() -> cluster.fetchLog().contains("1<orders-0@2")); // it waits there
+        await(() -> cluster.fetchLog().contains("1<orders-0@2")); // the fetch is now waiting at the end of the log
         cluster.deleteTopic("orders");
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(4));
         assertThat(values(consumer, 4)).containsExactly(numbered(4));
     }
 
-    /** One that has just started answers, and cannot serve. */
+    /** A broker that has just started is reachable but cannot serve fetches yet. */
     @Test
-    void afterAReplicaThatCannotServeAnotherIsAsked() {
+    void followerReadSwitchesReplicaIfBrokerIsNotReady() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a");
         cluster.failNextFetch(FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.BROKER_NOT_READY, null, Map.of()));
@@ -353,7 +353,7 @@ class ConsumerTest {
     }
 
     @Test
-    void whatDoesNotPassIsToldAndTheOthersCanBeReadOn() {
+    void permanentErrorIsThrownAndOtherPartitionsRemainReadable() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a");
         TopicPartition nowhere = new TopicPartition("nowhere", 0);
@@ -366,7 +366,7 @@ class ConsumerTest {
     }
 
     @Test
-    void troubleThatPassesIsWaitedOutWithGrowingPausesAndNotTold() {
+    void transientErrorsAreRetriedWithBackoffAndNotThrown() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a");
         RuntimeException overloaded = FakeCluster.error(
@@ -378,7 +378,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aConsumerFollowsALeaderThatMovesAndOneThatDies() {
+    void consumerFollowsTheNewLeaderAfterTheOldOneDies() {
         cluster.createTopic("orders", 1);
         cluster.strictLeaders();
         produce(FIRST, "a");
@@ -392,7 +392,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aConsumerGoesToTheLeaderWhenAnotherHasAnsweredForIt() {
+    void consumerSwitchesToTheLeaderAfterAForwardedFetch() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a");
         Consumer consumer = consumer(FIRST);
@@ -406,7 +406,7 @@ class ConsumerTest {
     }
 
     @Test
-    void whoAllowsItReadsAReplicaThatDoesNotLead() {
+    void followerReadFetchesFromAFollower() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(3));
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withAnyReplica(true), FIRST);
@@ -415,8 +415,8 @@ class ConsumerTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {1, 2, 3}) // the first leads
-    void whoSaysWhereItRunsReadsTheReplicaThere(int broker) {
+    @ValueSource(ints = {1, 2, 3}) // broker 1 is the leader
+    void followerReadPrefersTheReplicaInTheClientsRack(int broker) {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(3));
         try (MillraceClient near = fixture.clientIn("rack-" + broker)) {
@@ -428,7 +428,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aPartitionThatStaysAssignedGoesOnWhereItWas() {
+    void retainedPartitionKeepsItsPositionOnAssign() {
         cluster.createTopic("orders", 2);
         produce(FIRST, "a");
         Consumer consumer = consumer(FIRST);
@@ -440,7 +440,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aPollThatWaitsEndsWhenItIsWokenAndWhenTheConsumerIsClosed() {
+    void blockedPollReturnsOnWakeupAndFailsOnClose() {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(FIRST);
         consumer.wakeup();
@@ -459,7 +459,7 @@ class ConsumerTest {
 
     @ParameterizedTest
     @EnumSource(WorkerSettings.Order.class)
-    void workersKeepTheOrderThatTheyAreToldAndLoseNothing(WorkerSettings.Order order) {
+    void workersPreserveTheConfiguredOrderAndLoseNoRecords(WorkerSettings.Order order) {
         cluster.createTopic("orders", 2);
         try (Producer producer = fixture.client.newProducer()) {
             for (int i = 0; i < 2_000; i++) {
@@ -474,7 +474,7 @@ class ConsumerTest {
             String what = order == WorkerSettings.Order.KEY
                     ? record.partition() + "/" + record.key()
                     : record.partition().toString();
-            // Not synchronised: of one list, one thread at a time.
+            // Not synchronized, because only one thread at a time uses each list.
             seen.computeIfAbsent(what, key -> new ArrayList<>()).add(record.offset());
             if (count.incrementAndGet() == 2_000) {
                 consumer.wakeup();
@@ -486,9 +486,9 @@ class ConsumerTest {
                 .allSatisfy(offsets -> assertThat(offsets).isSorted().doesNotHaveDuplicates());
     }
 
-    /** The worker of one partition is stuck; that of the other is not, and what waits for the first stays within bounds. */
+    /** One partition's worker is stuck. The other partition proceeds, and the backlog of the first stays bounded. */
     @Test
-    void aStuckWorkerHoldsUpItsPartitionOnly() {
+    void stuckWorkerDelaysOnlyItsOwnPartition() {
         cluster.createTopic("orders", 2);
         produce(FIRST, numbered(50));
         produce(SECOND, numbered(50));
@@ -516,7 +516,7 @@ class ConsumerTest {
     }
 
     @Test
-    void aHandlerThatThrowsEndsItAndNothingElseIsHandledByItsWorker() {
+    void handlerExceptionEndsForEachAndStopsItsWorker() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(10));
         List<Long> seen = new CopyOnWriteArrayList<>();
@@ -534,9 +534,9 @@ class ConsumerTest {
         assertThat(consumer.poll(PATIENCE).get(0).offset()).isEqualTo(3);
     }
 
-    /** Or else a record that cannot be handled would come again and again. */
+    /** Otherwise a record that cannot be handled would be redelivered forever. */
     @Test
-    void aHandlerMayGoOnBehindARecordBeforeItThrows() {
+    void handlerCanSeekPastARecordBeforeThrowing() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(10));
         Consumer consumer = consumer(FIRST);
@@ -548,9 +548,9 @@ class ConsumerTest {
         assertThat(values(consumer, 1).get(0)).isEqualTo("v7");
     }
 
-    /** One record is handled, three are in the queue, and one has found no room there. */
+    /** One record is in the handler, three are queued, and one did not fit into the queue. */
     @Test
-    void whoIsWokenWhileTheWorkersAreFullLosesNothing() throws InterruptedException {
+    void wakeupWithFullWorkerQueuesLosesNoRecords() throws InterruptedException {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(10));
         CountDownLatch release = new CountDownLatch(1);
@@ -564,7 +564,7 @@ class ConsumerTest {
         reader.start();
         await(() -> consumer.position(FIRST).orElse(0) == 5);
         consumer.wakeup();
-        await(() -> reader.getState() == Thread.State.WAITING); // for the worker
+        await(() -> reader.getState() == Thread.State.WAITING); // waiting for the worker to finish
         release.countDown();
         reader.join();
         while (seen.size() < 10) {
@@ -576,7 +576,7 @@ class ConsumerTest {
     }
 
     @Test
-    void closingWaitsForWhatTheWorkersHave() {
+    void closeWaitsForQueuedRecords() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(5));
         CountDownLatch begun = new CountDownLatch(1);

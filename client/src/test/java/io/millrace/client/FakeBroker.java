@@ -32,8 +32,8 @@ import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.protocol.v1.GetHealthResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
-import io.millrace.protocol.v1.GetOffsetsRequest;
-import io.millrace.protocol.v1.GetOffsetsResponse;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
@@ -46,7 +46,7 @@ import io.millrace.protocol.v1.ListBrokersResponse;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTopicsResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
-import io.millrace.protocol.v1.MovePlan;
+import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.PartitionState;
 import io.millrace.protocol.v1.ProduceStreamRequest;
@@ -63,7 +63,7 @@ import java.util.concurrent.Executors;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** One server of a {@link FakeCluster}. It can be killed, and started again at the same address. */
+/** One broker of a {@link FakeCluster}. It can be killed and restarted at the same address. */
 public final class FakeBroker {
     private final int id;
     private final FakeCluster cluster;
@@ -91,7 +91,7 @@ public final class FakeBroker {
         return server != null;
     }
 
-    /** Breaks all connections; what is under way stays unanswered. */
+    /** Breaks all connections. Requests in flight get no response. */
     public void kill() {
         Server running = server;
         server = null;
@@ -166,11 +166,11 @@ public final class FakeBroker {
         }
 
         @Override
-        public void getOffsets(GetOffsetsRequest request, StreamObserver<GetOffsetsResponse> observer) {
+        public void listOffsets(ListOffsetsRequest request, StreamObserver<ListOffsetsResponse> observer) {
             answer(observer, () -> {
                 synchronized (cluster) {
                     FakePartition partition = cluster.leaderOf(id, request.getTopic(), request.getPartition());
-                    GetOffsetsResponse.Builder response = GetOffsetsResponse.newBuilder()
+                    ListOffsetsResponse.Builder response = ListOffsetsResponse.newBuilder()
                             .setEarliest(partition.startOffset)
                             .setLatest(partition.records.size());
                     if (request.hasTimestampMillis()) {
@@ -208,7 +208,7 @@ public final class FakeBroker {
         }
     }
 
-    /** One stream. Requests are taken in order; a fault may keep one back, and only that one. */
+    /** One produce stream. Requests are processed in order, and a blocking fault delays only its own request. */
     private final class ProduceRequests extends StreamRequests<ProduceStreamRequest, ProduceStreamResponse> {
         ProduceRequests(StreamObserver<ProduceStreamResponse> answers) {
             super(answers);
@@ -273,7 +273,7 @@ public final class FakeBroker {
             } catch (StatusRuntimeException e) {
                 Error error = FakeCluster.inStream(e);
                 if (error == null) {
-                    fail(e); // no broker's word: the stream breaks
+                    fail(e); // not a broker error, so it breaks the stream
                     return;
                 }
                 answer = failed.apply(error);
@@ -354,14 +354,14 @@ public final class FakeBroker {
             });
         }
 
-        /** The answer to the first request of each broker is lost. */
+        /** Simulates a lost response to the first drain request for each broker. */
         @Override
-        public void drainBroker(DrainBrokerRequest request, StreamObserver<MovePlan> observer) {
+        public void drainBroker(DrainBrokerRequest request, StreamObserver<ReassignmentPlan> observer) {
             answer(observer, () -> {
                 if (cluster.drained.add(request.getBrokerId())) {
                     throw FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.OUTCOME_UNKNOWN, null, Map.of());
                 }
-                return MovePlan.getDefaultInstance();
+                return ReassignmentPlan.getDefaultInstance();
             });
         }
 

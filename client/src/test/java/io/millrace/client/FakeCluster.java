@@ -50,24 +50,26 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brokers of the real protocol over real connections, with their records in memory and trouble to order. Every broker routes,
- * as the real ones do, unless {@link #strictLeaders} is set.
+ * A cluster of fake brokers that speak the real protocol over real connections. It keeps records in memory and supports
+ * fault injection. Like real brokers, each one forwards requests to the leader unless {@link #strictLeaders} is set.
  */
 public final class FakeCluster implements AutoCloseable {
-    /** What becomes of one produce request. */
+    /** An injected fault for one produce request. */
     @FunctionalInterface
     public interface Fault {
-        /** Called in place of the usual; {@code append} does the usual and gives its answer. Throws to fail the call. */
+        /**
+         * Replaces the normal handling. {@code append} performs it and returns its response. Throw to fail the call.
+         */
         ProduceResponse handle(Append append) throws InterruptedException;
     }
 
-    /** The usual course of a produce request. */
+    /** The normal handling of a produce request. */
     @FunctionalInterface
     public interface Append {
         ProduceResponse run();
     }
 
-    /** A batch of a producer. */
+    /** A batch that an idempotent producer has written. */
     private record Written(short epoch, int baseSequence, int recordCount, long baseOffset) {
         int nextSequence() {
             return baseSequence + recordCount & Integer.MAX_VALUE;
@@ -75,7 +77,7 @@ public final class FakeCluster implements AutoCloseable {
     }
 
     static final class FakePartition {
-        /** Of each producer its last batches, the latest at the end. */
+        /** The most recent batches of each producer, oldest first. */
         private final Map<Long, List<Written>> producers = new TreeMap<>();
 
         final ByteArrayOutputStream log = new ByteArrayOutputStream();
@@ -89,7 +91,7 @@ public final class FakeCluster implements AutoCloseable {
 
     record FakeTopic(long id, int replicationFactor, Map<String, String> settings, List<FakePartition> partitions) {}
 
-    /** As clients asked for topics, in order. */
+    /** The create-topic requests received, in order. */
     public final List<CreateTopicRequest> created = new CopyOnWriteArrayList<>();
 
     final Set<Integer> drained = ConcurrentHashMap.newKeySet();
@@ -119,7 +121,7 @@ public final class FakeCluster implements AutoCloseable {
         brokers.values().forEach(FakeBroker::stop);
     }
 
-    /** All brokers' addresses, as an option takes them. */
+    /** Returns the addresses of all brokers as a comma-separated list. */
     public String bootstrap() {
         return String.join(
                 ",", brokers.values().stream().map(b -> b.address().toString()).toList());
@@ -155,17 +157,17 @@ public final class FakeCluster implements AutoCloseable {
         return Objects.requireNonNull(brokers.get(id));
     }
 
-    /** Faults for the next produce requests, whichever broker they come to; one each, in order. */
+    /** Queues faults for the next produce requests to any broker, one fault per request. */
     public void nextProduce(Fault... faults) {
         produceFaults.addAll(List.of(faults));
     }
 
-    /** Requests and single records above this are refused. */
+    /** Rejects requests that are larger than the given size. */
     public synchronized void limitRequestsTo(int bytes) {
         requestBytesMax = bytes;
     }
 
-    /** From now on a broker that is not the leader says so, with a hint, instead of passing the request on. */
+    /** Makes non-leaders return NO_LEADER with a leader hint instead of forwarding requests. */
     public synchronized void strictLeaders() {
         strictLeaders = true;
     }
@@ -176,7 +178,7 @@ public final class FakeCluster implements AutoCloseable {
         target.term++;
     }
 
-    /** Changes the last byte of the partition's batch that begins with this offset. */
+    /** Corrupts the last byte of the batch with the given base offset. */
     synchronized void damage(String topic, int partition, long baseOffset) {
         FakePartition damaged = topic(topic).partitions().get(partition);
         byte[] log = damaged.log.toByteArray();
@@ -189,7 +191,7 @@ public final class FakeCluster implements AutoCloseable {
         damaged.log.writeBytes(log);
     }
 
-    /** Loses all batches from this offset on, with which one begins. */
+    /** Drops all batches from the given offset on. The offset must be the base offset of a batch. */
     synchronized void loseFrom(String topic, int partition, long offset) {
         FakePartition cut = topic(topic).partitions().get(partition);
         byte[] log = cut.log.toByteArray();
@@ -203,7 +205,7 @@ public final class FakeCluster implements AutoCloseable {
         notifyAll();
     }
 
-    /** The first offset that can be read is this from now on. */
+    /** Advances the log start offset. */
     public synchronized void trim(String topic, int partition, long startOffset) {
         topic(topic).partitions().get(partition).startOffset = startOffset;
     }
@@ -218,7 +220,7 @@ public final class FakeCluster implements AutoCloseable {
                 .toList();
     }
 
-    /** Of each batch, in order. */
+    /** Returns the codec of each batch, in order. */
     public synchronized List<Compression> compressions(String topic, int partition) {
         byte[] log = topic(topic).partitions().get(partition).log.toByteArray();
         List<Compression> found = new ArrayList<>();
@@ -226,7 +228,7 @@ public final class FakeCluster implements AutoCloseable {
         return found;
     }
 
-    /** Which broker got a produce request for which partition, in order: {@code 1<orders-0}. */
+    /** Returns the broker and partition of each produce request, in order and formatted as {@code 1<orders-0}. */
     public synchronized List<String> produceLog() {
         return List.copyOf(produceLog);
     }
@@ -255,7 +257,7 @@ public final class FakeCluster implements AutoCloseable {
         return StatusProto.toStatusRuntimeException(status.build());
     }
 
-    /** A request that was taken, and is still to be handled. */
+    /** A produce request that was received and is not yet processed. */
     final class Production {
         private final int broker;
         private final ProduceRequest request;
@@ -281,7 +283,7 @@ public final class FakeCluster implements AutoCloseable {
         return new Production(broker, request, produceFaults.poll());
     }
 
-    /** What a broker says of a failed request without ending the stream; null if it is not what a broker says. */
+    /** Converts an exception to an in-stream error, or returns null if it is not a broker error. */
     static @Nullable Error inStream(StatusRuntimeException thrown) {
         com.google.rpc.Status status = StatusProto.fromThrowable(thrown);
         if (status == null || status.getDetailsCount() == 0) {
@@ -353,17 +355,17 @@ public final class FakeCluster implements AutoCloseable {
                 .build();
     }
 
-    /** The next fetches, whichever broker they come to, fail with these; one each, in order. */
+    /** Queues errors for the next fetches from any broker, one error per fetch. */
     public void failNextFetch(RuntimeException... failures) {
         fetchFailures.addAll(List.of(failures));
     }
 
-    /** Which broker got a fetch of which partition at which offset, in order: {@code 1<orders-0@7}. */
+    /** Returns the broker, partition and offset of each fetch, in order and formatted as {@code 1<orders-0@7}. */
     public synchronized List<String> fetchLog() {
         return List.copyOf(fetchLog);
     }
 
-    /** As a broker: at the end it waits, for as long as it may. */
+    /** Serves a fetch. Like a real broker, it waits at the end of the log for up to the request's maximum wait time. */
     synchronized FetchResponse fetch(int broker, FetchRequest request) throws InterruptedException {
         fetchLog.add(broker + "<" + request.getTopic() + "-" + request.getPartition() + "@" + request.getOffset());
         RuntimeException failure = fetchFailures.poll();
@@ -427,7 +429,7 @@ public final class FakeCluster implements AutoCloseable {
                 .setHighWatermark(end);
     }
 
-    /** No producer gets an id from now on. */
+    /** Fails all further requests for a producer id. */
     synchronized void refuseProducers() {
         refusesProducers = true;
     }
@@ -446,12 +448,14 @@ public final class FakeCluster implements AutoCloseable {
         return producersMade;
     }
 
-    /** As if so many others had written since that the partition remembers no producer. */
+    /** Drops the partition's producer state, as if newer producers had evicted it. */
     public synchronized void forgetProducers(String topic, int partition) {
         topic(topic).partitions().get(partition).producers.clear();
     }
 
-    /** What a partition's leader does; the original if it is a duplicate. */
+    /**
+     * Checks the sequence as a partition leader does. Returns the original batch for a duplicate, and otherwise null.
+     */
     private static @Nullable Written checkSequence(FakePartition partition, RecordBatch batch) {
         if (!batch.hasProducer()) {
             return null;
@@ -512,7 +516,7 @@ public final class FakeCluster implements AutoCloseable {
         return answer.build();
     }
 
-    /** Brokers miss those that are down; broker 2's clock is an hour ahead. */
+    /** Returns a broker's health report, which lists the brokers that are down. */
     synchronized GetHealthResponse health(int asked) {
         List<Affected> down = brokers.values().stream()
                 .filter(broker -> !broker.isRunning())
@@ -537,7 +541,7 @@ public final class FakeCluster implements AutoCloseable {
                             .setSeverity(GetHealthResponse.Status.WARNING)
                             .setCount(down.size())
                             .setSinceMillis(1_000L * asked)
-                            .setWhatToDo("Start it.")
+                            .setRemedy("Start it.")
                             .addAllAffected(down));
         }
         return answer.build();
@@ -572,7 +576,7 @@ public final class FakeCluster implements AutoCloseable {
         return topics.containsKey(name);
     }
 
-    /** The partition, if this broker may serve it. */
+    /** Returns the partition if the given broker may serve it, and otherwise throws. */
     synchronized FakePartition leaderOf(int broker, String name, int number) {
         FakeTopic topic = topic(name);
         if (number >= topic.partitions().size()) {

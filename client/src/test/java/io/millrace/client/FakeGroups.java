@@ -32,11 +32,11 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * The coordinator of one group, in memory, by the rules of {@code groups.proto}: a partition is given on only when its owner has let go
- * of it. It expires nobody by itself.
+ * An in-memory coordinator for one group that follows the rules in {@code groups.proto}. A partition is reassigned only
+ * after its owner has released it. Sessions never expire automatically.
  */
 final class FakeGroups {
-    /** @param topic its name */
+    /** A partition, qualified by its topic's id and name. */
     record Part(long topicId, String topic, int partition) {}
 
     private static final int SESSION_MILLIS = 30_000;
@@ -74,7 +74,7 @@ final class FakeGroups {
     private boolean instanceInUse;
     private long lastEpoch;
 
-    /** A question about offsets whose answer is ready, and is not given. */
+    /** An offset fetch whose response is computed but withheld. */
     record Held(FetchOffsetsRequest request, CompletableFuture<Boolean> released) {
         void release() {
             released.complete(true);
@@ -91,7 +91,7 @@ final class FakeGroups {
             swallowed = waitsMillis.size() - 1;
             swallows = false;
             while (true) {
-                wait(); // until its thread is interrupted
+                wait(); // blocks until the thread is interrupted
             }
         }
         Member member = members.get(request.getMemberId());
@@ -101,7 +101,7 @@ final class FakeGroups {
         if (instanceInUse) {
             throw FakeCluster.error(Status.Code.FAILED_PRECONDITION, ErrorReason.INSTANCE_ID_IN_USE, null, Map.of());
         }
-        if (request.getMembership().getPattern().contains("(?=")) {
+        if (request.getSubscription().getPattern().contains("(?=")) {
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, null, Map.of());
         }
         boolean joins = member == null;
@@ -111,9 +111,9 @@ final class FakeGroups {
             log.add("join");
         }
         long beat = ++member.beat;
-        if (request.hasMembership() && (joins || request.getMemberEpoch() != 0)) {
-            member.topics = request.getMembership().getTopicsList();
-            member.pattern = request.getMembership().getPattern();
+        if (request.hasSubscription() && (joins || request.getMemberEpoch() != 0)) {
+            member.topics = request.getSubscription().getTopicsList();
+            member.pattern = request.getSubscription().getPattern();
         }
         if (request.getMemberEpoch() == member.epoch) {
             member.owned = parts(request.getOwnedList());
@@ -145,7 +145,10 @@ final class FakeGroups {
                 .build();
     }
 
-    /** Sticky, and even. What one has and is not to have is free only when it says so. */
+    /**
+     * Computes a sticky, balanced assignment. A revoked partition becomes available only after its owner reports the
+     * release.
+     */
     private void rebalance() {
         List<Part> all = allParts();
         Map<String, Set<Part>> targets = new TreeMap<>();
@@ -203,35 +206,35 @@ final class FakeGroups {
 
     synchronized LeaveGroupResponse leave(LeaveGroupRequest request) {
         members.remove(request.getMemberId());
-        log.add(request.getKeepPlace() ? "leave, to be back" : "leave");
+        log.add(request.getRetainAssignment() ? "leave, retain assignment" : "leave");
         rebalance();
         notifyAll();
         return LeaveGroupResponse.getDefaultInstance();
     }
 
-    /** As if nothing had been heard of them for a session. */
+    /** Expires the sessions of all members. */
     synchronized void expireAll() {
         members.clear();
         notifyAll();
     }
 
-    /** Whether who joins hears that another has its place. */
+    /** Sets whether heartbeats fail with INSTANCE_ID_IN_USE. */
     synchronized void setInstanceInUse(boolean inUse) {
         instanceInUse = inUse;
     }
 
-    /** Topics may have come or gone. */
+    /** Rebalances after topics were created or deleted. */
     synchronized void look() {
         rebalance();
         notifyAll();
     }
 
-    /** So many of the next commits cannot be checked, because their partitions have no leader. */
+    /** Fails the given number of partition commits with NO_LEADER. */
     synchronized void loseLeaders(int commits) {
         withoutLeader = commits;
     }
 
-    /** No commit of this partition can be checked from now on. */
+    /** Fails all further commits of this partition with NO_LEADER. */
     synchronized void loseLeader(String topic, int partition) {
         leaderless = topic + "-" + partition;
     }
@@ -240,12 +243,12 @@ final class FakeGroups {
         heartbeatMillis = millis;
     }
 
-    /** The next heartbeat that is to be held back gets no answer. */
+    /** Never responds to the next long-polling heartbeat. */
     synchronized void swallowOne() {
         swallows = true;
     }
 
-    /** For how long that one, and each after it, was to be held back. */
+    /** Returns the maximum wait time of the dropped heartbeat and of each later one. */
     synchronized List<Integer> waitsMillisFromTheSwallowed() {
         return waitsMillis.stream().skip(swallowed).toList();
     }
@@ -275,7 +278,7 @@ final class FakeGroups {
                         .setReason(ErrorReason.PARTITION_NOT_OWNED));
             } else {
                 result.setCommittedOffset(committed.merge(
-                        part, each.getOffset(), request.getAllowBack() ? (before, now) -> now : Math::max));
+                        part, each.getOffset(), request.getAllowRewind() ? (before, now) -> now : Math::max));
             }
             response.addResults(result);
         }
@@ -298,7 +301,7 @@ final class FakeGroups {
         return Optional.of(hold);
     }
 
-    /** Answers to these are held back from now on, each until it is released. */
+    /** Withholds the response to each matching offset fetch until it is released. */
     synchronized void holdOffsets(Predicate<FetchOffsetsRequest> which) {
         holds = which;
     }
@@ -307,7 +310,7 @@ final class FakeGroups {
         return List.copyOf(held);
     }
 
-    /** The longest that a heartbeat was to be held back. */
+    /** Returns the longest wait time that any heartbeat requested. */
     synchronized int waitMillisMax() {
         return waitsMillis.stream().reduce(0, Math::max);
     }

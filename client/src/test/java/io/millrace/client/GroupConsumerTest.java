@@ -44,7 +44,7 @@ class GroupConsumerTest {
     private static final RebalanceListener FAILING = new RebalanceListener() {
         @Override
         public void onRevoked(Set<TopicPartition> partitions) {
-            throw new IllegalStateException("of the application");
+            throw new IllegalStateException("application error");
         }
     };
 
@@ -93,7 +93,7 @@ class GroupConsumerTest {
         }
     }
 
-    /** Polls, each in turn, until it is so. */
+    /** Polls the consumers in turn until the condition holds. */
     private static void pollUntil(BooleanSupplier condition, List<ConsumerRecord> into, Consumer... consumers) {
         long giveUp = System.nanoTime() + PATIENCE.toNanos();
         while (!condition.getAsBoolean()) {
@@ -111,7 +111,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void oneMemberReadsEverythingAndASecondTakesOverHalfWithoutDisturbingTheRest() {
+    void secondMemberTakesHalfOfThePartitionsWithoutDisturbingTheRest() {
         cluster.createTopic("orders", 4);
         produce("orders", 4, 40);
         List<ConsumerRecord> records = new ArrayList<>();
@@ -136,7 +136,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whatWasCommittedIsWhereTheNextMemberBegins() {
+    void nextMemberStartsAtTheCommittedOffset() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 10);
         List<ConsumerRecord> records = new ArrayList<>();
@@ -165,7 +165,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whoGoesBackOnPurposeCommitsThatAsWell() {
+    void commitAfterSeekRewindsTheCommittedOffset() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 10);
         TopicPartition partition = new TopicPartition("orders", 0);
@@ -180,12 +180,12 @@ class GroupConsumerTest {
         consumer.commitSync(again.get(0));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@3");
         consumer.commitSync(Map.of(partition, new OffsetAndMetadata(1)));
-        assertThat(cluster.groups().committed()).as("one that was overtaken").containsExactly("orders-0@3");
+        assertThat(cluster.groups().committed()).as("a stale commit does not rewind").containsExactly("orders-0@3");
     }
 
-    /** As when the power fails, and the topic's {@code flush.policy} did not wait for the disk. */
+    /** Simulates a power failure on a topic whose {@code flush.policy} does not wait for fsync. */
     @Test
-    void whoseLogHasLostWhatWasCommittedCommitsWhatHasTakenItsPlace() {
+    void commitRewindsAfterLogTruncation() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 6);
         produce("orders", 1, 4);
@@ -196,7 +196,7 @@ class GroupConsumerTest {
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 10, records, consumer);
         consumer.commitSync();
-        consumer.commitSync(); // with which it is forgotten that it went elsewhere
+        consumer.commitSync(); // the earlier seek no longer permits a rewind after this
         cluster.loseFrom("orders", 0, 6);
         pollUntil(() -> consumer.position(new TopicPartition("orders", 0)).orElse(0) == 6, records, consumer);
         produce("orders", 1, 1);
@@ -207,7 +207,7 @@ class GroupConsumerTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void aTopicThatIsDeletedIsTakenAwayByTheGroupAndTheOthersGoOn(boolean atOnce) {
+    void deletedTopicIsRevokedWhileOtherTopicsContinue(boolean atOnce) {
         cluster.createTopic("orders", 1);
         cluster.createTopic("returns", 1);
         Consumer consumer = consumer(MANUAL);
@@ -220,7 +220,7 @@ class GroupConsumerTest {
         BooleanSupplier isTaken = () -> consumer.assignment().equals(partitions("orders", 0));
         if (!atOnce) {
             int waits = fixture.timers.waits().size();
-            // It is not there, again and again; unless a heartbeat comes just then, which tells.
+            // Fetches keep failing with UNKNOWN_TOPIC, unless a heartbeat revokes the partition first.
             pollUntil(() -> isTaken.getAsBoolean() || fixture.timers.waits().size() > waits + 20, records, consumer);
         }
         cluster.groups().look();
@@ -229,13 +229,13 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 3, records, consumer);
     }
 
-    /** Else its place would be kept for a session. */
+    /** Otherwise its partitions would stay assigned until the session expires. */
     @Test
-    void whoIsClosedBeforeItHasJoinedLeavesWhenItHas() throws InterruptedException {
+    void consumerClosedWhileJoiningLeavesAfterTheJoin() throws InterruptedException {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(MANUAL);
         Thread closing = new Thread(consumer::close);
-        synchronized (cluster.groups()) { // which hears nothing meanwhile
+        synchronized (cluster.groups()) { // blocks the coordinator
             consumer.subscribe(List.of("orders"));
             closing.start();
             pollUntil(() -> closing.getState() == Thread.State.TIMED_WAITING, new ArrayList<>());
@@ -245,7 +245,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whatCouldNotBeCommittedBackIsWithTheNextCommit() {
+    void failedRewindIsAppliedByTheNextCommit() {
         TopicPartition partition = new TopicPartition("orders", 0);
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(Integer.MAX_VALUE);
@@ -262,7 +262,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whoIsClosedWaitsForTheCommitsThatWereBegun() {
+    void closeWaitsForPendingCommits() {
         TopicPartition partition = new TopicPartition("orders", 0);
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(2);
@@ -275,18 +275,18 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whoseListenerFailsLeavesAllTheSame() {
+    void closeLeavesTheGroupEvenIfTheListenerThrows() {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(MANUAL);
         consumer.subscribe(List.of("orders"), FAILING);
         pollUntil(() -> !consumer.assignment().isEmpty(), new ArrayList<>(), consumer);
-        assertThatThrownBy(consumer::close).hasMessage("of the application");
+        assertThatThrownBy(consumer::close).hasMessage("application error");
         assertThat(cluster.groups().members()).isZero();
         assertThat(fixture.client.openConsumers()).isZero();
     }
 
     @Test
-    void whoseListenerFailsAtARebalanceLetsGoAllTheSame() {
+    void partitionIsReleasedEvenIfTheListenerThrows() {
         cluster.createTopic("orders", 2);
         Consumer first = consumer(MANUAL);
         first.subscribe(List.of("orders"), FAILING);
@@ -305,12 +305,12 @@ class GroupConsumerTest {
                 },
                 new ArrayList<>(),
                 second);
-        assertThat(thrown).containsExactly("of the application");
-        assertThatThrownBy(first::close).hasMessage("of the application");
+        assertThat(thrown).containsExactly("application error");
+        assertThatThrownBy(first::close).hasMessage("application error");
     }
 
     @Test
-    void whoChoosesItsPartitionsCommitsWhatIsHandledWhenItIsClosed() {
+    void closeCommitsHandledOffsetsOfManuallyAssignedPartitions() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 10);
         Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
@@ -322,7 +322,7 @@ class GroupConsumerTest {
         assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
     }
 
-    /** A consumer, and its one poll of ten records. */
+    /** A consumer and the ten records of its only poll. */
     private record Polled(Consumer consumer, List<ConsumerRecord> records) {}
 
     private Polled pollTen() {
@@ -350,37 +350,37 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whoIsClosedCommitsWhatWasPolledLast() {
+    void closeCommitsTheLastPoll() {
         pollTen().consumer().close();
         assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
     }
 
     @Test
-    void whoIsClosedBecauseARecordHasFailedCommitsThoseBeforeIt() {
+    void closeAfterAFailedRecordCommitsOnlyEarlierRecords() {
         Polled polled = pollTen();
         assertThatThrownBy(() -> {
                     try (Consumer consumer = polled.consumer()) {
                         assertThat(consumer.assignment()).hasSize(1);
                         for (ConsumerRecord record : polled.records()) {
                             if (record.offset() == 4) {
-                                throw new IllegalStateException("of the application");
+                                throw new IllegalStateException("application error");
                             }
                         }
                     }
                 })
-                .hasMessage("of the application");
+                .hasMessage("application error");
         assertThat(cluster.groups().committed()).containsExactly("orders-0@4");
     }
 
-    /** It may be closed because the work on all of them has failed. */
+    /** The consumer may be closing because processing of the whole poll failed. */
     @Test
-    void whoCommitsByHandWhenItIsRevokedDoesNotCommitTheLastPollAtItsClose() {
+    void manualCommitOnRevokeDuringCloseExcludesTheLastPoll() {
         pollTen(MANUAL).consumer().close();
         assertThat(cluster.groups().committed()).isSubsetOf("orders-0@0");
     }
 
     @Test
-    void whoGoesBackAndIsClosedCommitsThatPlace() {
+    void closeAfterSeekCommitsTheNewPosition() {
         Polled polled = pollTen();
         polled.consumer().seek(new TopicPartition("orders", 0), 3);
         polled.consumer().close();
@@ -388,7 +388,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whatWasPolledBeforeWorkersBeginIsHandled() {
+    void recordsPolledBeforeForEachCountAsHandled() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 10);
         Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
@@ -402,7 +402,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whatIsNotReadAnyMoreIsNotCommittedAgain() {
+    void unassignedPartitionIsNotCommittedAgain() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
         TopicPartition first = new TopicPartition("orders", 0);
@@ -415,7 +415,8 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 10, records, consumer);
         consumer.commitSync(Map.of(first, new OffsetAndMetadata(6)));
         consumer.assign(List.of(second));
-        consumer(MANUAL).commitSync(Map.of(first, new OffsetAndMetadata(9))); // somebody else goes on with it
+        // another consumer continues with the partition
+        consumer(MANUAL).commitSync(Map.of(first, new OffsetAndMetadata(9)));
         consumer.seek(second, 0);
         pollUntil(() -> records.size() == 20, records, consumer);
         consumer.commitSync();
@@ -423,7 +424,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whoIsInterruptedLeavesAllTheSame() throws InterruptedException {
+    void interruptedCloseStillLeavesTheGroup() throws InterruptedException {
         Consumer consumer = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().loseLeaders(Integer.MAX_VALUE);
         consumer.commitAsync(
@@ -450,7 +451,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void aCommitForWhichAPartitionHasNoLeaderIsMadeWhenItHasOne() {
+    void commitIsRetriedUntilThePartitionHasALeader() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 4);
         List<ConsumerRecord> records = new ArrayList<>();
@@ -465,9 +466,9 @@ class GroupConsumerTest {
         assertThat(cluster.groups().committed()).containsExactly("orders-0@2", "orders-1@2");
     }
 
-    /** What a poll gave is handled when the next one begins, and not before. */
+    /** The records of a poll count as handled only when the next poll starts. */
     @Test
-    void whatIsHandledIsCommittedByItself() {
+    void autoCommitCommitsHandledRecords() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 3);
         List<ConsumerRecord> records = new ArrayList<>();
@@ -480,7 +481,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void aPartitionWithoutALeaderDoesNotHoldUpTheCommitsOfOthers() {
+    void leaderlessPartitionDoesNotDelayAutoCommitOfOthers() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 2);
         List<ConsumerRecord> records = new ArrayList<>();
@@ -488,12 +489,12 @@ class GroupConsumerTest {
         consumer.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 2, records, consumer);
         cluster.groups().loseLeader("orders", 1);
-        fixture.timers.hold(); // whoever would try again waits for ever
+        fixture.timers.hold(); // any retry would wait forever
         fixture.timers.pass(Duration.ofSeconds(6));
         pollUntil(() -> cluster.groups().committed().contains("orders-0@1"), records, consumer);
         produce("orders", 1, 1);
         pollUntil(() -> records.size() == 3, records, consumer);
-        // When that commit has ended is not to be seen from here.
+        // The test cannot observe when the previous commit completes, so it keeps advancing the clock.
         pollUntil(
                 () -> {
                     fixture.timers.pass(Duration.ofSeconds(6));
@@ -501,18 +502,18 @@ class GroupConsumerTest {
                 },
                 records,
                 consumer);
-        fixture.timers.release(); // for its last commit
+        fixture.timers.release(); // needed by the final commit on close
     }
 
     @Test
-    void aCommitThatWasBegunIsMadeBeforeItsPartitionGoes() {
+    void pendingCommitCompletesBeforeItsPartitionIsReleased() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
         List<ConsumerRecord> records = new ArrayList<>();
         Consumer first = consumer(MANUAL);
         first.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 20, records, first);
-        cluster.groups().loseLeaders(4); // it takes some more attempts
+        cluster.groups().loseLeaders(4); // the commit needs several attempts
         CompletableFuture<Boolean> committed = new CompletableFuture<>();
         Consumer second = consumer(MANUAL);
         second.subscribe(List.of("orders"));
@@ -525,9 +526,9 @@ class GroupConsumerTest {
         assertThat(records).doesNotHaveDuplicates();
     }
 
-    /** One request with all of them would be refused. */
+    /** The broker would reject a single request with this many offsets. */
     @Test
-    void moreIsCommittedThanOneRequestMayHave() {
+    void commitWithManyOffsetsIsSplitIntoSeveralRequests() {
         Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
         IntStream.range(0, 10_001).forEach(i -> offsets.put(new TopicPartition("orders", i), new OffsetAndMetadata(1)));
         consumer(MANUAL).commitSync(offsets);
@@ -535,7 +536,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void aCommitWithMuchMetadataIsSplitIntoSeveralRequests() {
+    void commitWithLargeMetadataIsSplitIntoSeveralRequests() {
         Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
         OffsetAndMetadata offset = new OffsetAndMetadata(1, "m".repeat(4_096));
         IntStream.range(0, 300).forEach(i -> offsets.put(new TopicPartition("orders", i), offset));
@@ -543,9 +544,9 @@ class GroupConsumerTest {
         assertThat(cluster.groups().committed()).hasSize(300);
     }
 
-    /** Else the session could be over before the answer. */
+    /** If the retry were a long poll too, the session could expire before its response. */
     @Test
-    void aHeartbeatThatNobodyAnswersIsRepeatedAndAnsweredAtOnce() {
+    void timedOutHeartbeatIsRetriedWithoutLongPolling() {
         cluster.createTopic("orders", 1);
         cluster.groups().setHeartbeatMillis(50);
         try (MillraceClient impatient = fixture.client(Duration.ofMillis(100));
@@ -558,7 +559,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whoIsRevokedCommitsFirstAndNothingIsHandledTwice() {
+    void revocationCommitsFirstSoNoRecordIsHandledTwice() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
         List<ConsumerRecord> records = new ArrayList<>();
@@ -574,16 +575,16 @@ class GroupConsumerTest {
         assertThat(records).doesNotHaveDuplicates();
     }
 
-    /** Found by bin/bench: the thread that polls waited for that commit. */
+    /** Regression test, found by bin/bench: the polling thread blocked on that commit. */
     @Test
-    void whatStaysIsReadWhileTheLastCommitOfWhatGoesIsOnItsWay() {
+    void retainedPartitionsAreReadDuringTheFinalCommitOfRevokedOnes() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
         List<ConsumerRecord> records = new ArrayList<>();
         Consumer first = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
         first.subscribe(List.of("orders"), listener("first"));
         pollUntil(() -> records.size() == 20, records, first);
-        fixture.timers.hold(); // nor is the commit tried again
+        fixture.timers.hold(); // also blocks the retry of the commit
         cluster.groups().loseLeaders(1);
         assertThat(first.poll(Duration.ZERO)).isEmpty();
         Consumer second = consumer(MANUAL);
@@ -607,13 +608,14 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 21, records, first, second);
         assertThat(second.assignment()).isEmpty();
         fixture.timers.release();
-        pollUntil(() -> records.size() == 22, records, second); // the first does not have to come back for it
+        // the handoff needs no further poll by the first consumer
+        pollUntil(() -> records.size() == 22, records, second);
         assertThat(records).doesNotHaveDuplicates();
     }
 
-    /** One partition is on its way to the other member when the consumer is closed. */
+    /** One partition is being revoked when the consumer is closed. */
     @Test
-    void whoIsClosedCommitsAlsoWhatIsOnItsWayOut() throws InterruptedException {
+    void closeAlsoCommitsPartitionsThatAreBeingRevoked() throws InterruptedException {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
         CountDownLatch lastRecords = new CountDownLatch(2);
@@ -643,7 +645,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whatIsReadMayChangeAndTopicsThatStayGoOn() {
+    void subscriptionChangeDoesNotDisturbRetainedTopics() {
         cluster.createTopic("orders", 1);
         cluster.createTopic("returns", 1);
         produce("orders", 1, 2);
@@ -685,7 +687,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void aPatternPicksUpTopicsThatAreCreatedLater() {
+    void patternSubscriptionPicksUpNewTopics() {
         cluster.createTopic("orders-eu", 1);
         cluster.createTopic("returns", 1);
         Consumer consumer = consumer(MANUAL);
@@ -699,9 +701,9 @@ class GroupConsumerTest {
         assertThat(consumer.assignment()).hasSize(2);
     }
 
-    /** What was committed before is taken up again; what was not, is handled again. */
+    /** The member resumes at the committed offset, so uncommitted records are handled again. */
     @Test
-    void aMemberThatWasTakenForDeadHearsOfItAndJoinsAgain() {
+    void expiredMemberLosesItsPartitionsAndRejoins() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 5);
         List<ConsumerRecord> records = new ArrayList<>();
@@ -716,9 +718,12 @@ class GroupConsumerTest {
         assertThat(records.subList(5, 7).stream().map(ConsumerRecord::offset)).containsExactly(3L, 4L);
     }
 
-    /** It has joined again in the background, and has the partition again; but the application is still at its old records. */
+    /**
+     * The member has rejoined in the background and owns the partition again, but the application still has records
+     * from before.
+     */
     @Test
-    void whoWasTakenForDeadCommitsNothingUntilItHasHeardOfIt() {
+    void expiredMemberCannotCommitUntilTheLossIsReported() {
         Consumer frozen = hasCommittedTenAndGoneBackToTwo();
         cluster.groups().expireAll();
         pollUntil(() -> cluster.groups().members() == 1, new ArrayList<>());
@@ -730,7 +735,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whoIsClosedAfterItWasTakenForDeadHearsThatItsPartitionsAreLost() {
+    void closeAfterSessionExpiryReportsPartitionsAsLost() {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(MANUAL);
         consumer.subscribe(List.of("orders"), listener("one"));
@@ -741,9 +746,9 @@ class GroupConsumerTest {
         assertThat(heard).containsExactly("one + [0]", "one lost [0]");
     }
 
-    /** Rule 3: others may have its partitions by then. */
+    /** Rule 3: other members may own its partitions by then. */
     @Test
-    void whoHasHadNoAnswerForASessionHandsOutNothingUntilItHasOne() {
+    void pollReturnsNothingWhileHeartbeatsFailForLongerThanTheSession() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 2);
         Consumer consumer = fixture.client.newConsumer(
@@ -751,16 +756,16 @@ class GroupConsumerTest {
         consumer.subscribe(List.of("orders"));
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 1, records, consumer);
-        synchronized (cluster.groups()) { // which answers nothing meanwhile
+        synchronized (cluster.groups()) { // blocks the coordinator
             fixture.timers.pass(Duration.ofSeconds(31));
             assertThat(consumer.poll(Duration.ofMillis(20))).isEmpty();
         }
-        consumer.subscribe(List.of("orders")); // so that a heartbeat goes at once
+        consumer.subscribe(List.of("orders")); // triggers an immediate heartbeat
         pollUntil(() -> records.size() == 2, records, consumer);
     }
 
     @Test
-    void whatIsMissingInTheFirstAnswerAfterSuchASilenceIsLostAndNotRevoked() {
+    void partitionUnassignedAfterSessionTimeoutIsLostNotRevoked() {
         cluster.createTopic("orders", 1);
         cluster.createTopic("returns", 1);
         Consumer consumer = consumer(MANUAL);
@@ -774,9 +779,9 @@ class GroupConsumerTest {
         assertThat(heard).last().isEqualTo("one lost [0]");
     }
 
-    /** Rule 4. */
+    /** Tests rule 4 in {@code groups.proto}. */
     @Test
-    void aPartitionWhoseWorkerTakesTooLongIsLostAndTheOtherStays() {
+    void slowWorkerLosesTheRevokedPartitionButKeepsTheOther() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 2);
         CountDownLatch begun = new CountDownLatch(2);
@@ -796,7 +801,8 @@ class GroupConsumerTest {
 
         pollUntil(
                 () -> {
-                    first.subscribe(List.of("orders"), listener("first")); // a sign of life: its workers give none
+                    // counts as a poll, which the blocked workers do not
+                    first.subscribe(List.of("orders"), listener("first"));
                     fixture.timers.pass(Duration.ofSeconds(1));
                     return heard.size() == 2;
                 },
@@ -811,7 +817,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void aSubscriptionThatIsRefusedIsToldOnceAndTheOneBeforeItGoesOn() {
+    void rejectedSubscriptionIsReportedOnceAndThePreviousOneContinues() {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(MANUAL);
         consumer.subscribe(List.of("orders"), listener("one"));
@@ -830,32 +836,32 @@ class GroupConsumerTest {
     }
 
     @Test
-    void anInstanceThatWillBeBackSaysSo() {
+    void staticMemberRetainsItsAssignmentWhenLeaving() {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(MANUAL.withInstanceId("till-3"));
         consumer.subscribe(List.of("orders"));
         pollUntil(() -> consumer.assignment().size() == 1, new ArrayList<>(), consumer);
         consumer.close();
-        assertThat(cluster.groups().log()).containsExactly("join", "leave, to be back");
+        assertThat(cluster.groups().log()).containsExactly("join", "leave, retain assignment");
     }
 
     @Test
-    void whoDoesNotPollForTooLongLeavesAndJoinsWithTheNextPoll() {
+    void memberLeavesAfterMaxPollIntervalAndRejoinsOnTheNextPoll() {
         cluster.createTopic("orders", 2);
         Consumer stuck = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(5)));
         stuck.subscribe(List.of("orders"), listener("stuck"));
         pollUntil(() -> stuck.assignment().size() == 2, new ArrayList<>(), stuck);
         fixture.timers.pass(Duration.ofSeconds(6));
         Consumer other = consumer(MANUAL);
-        other.subscribe(List.of("orders")); // whose joining is news for the first, which looks at its watch
+        other.subscribe(List.of("orders")); // wakes the first member's heartbeat, which checks the poll interval
         pollUntil(() -> other.assignment().size() == 2, new ArrayList<>(), other);
         pollUntil(() -> stuck.assignment().size() == 1, new ArrayList<>(), other, stuck);
         assertThat(heard.get(1)).isEqualTo("stuck lost [0, 1]");
     }
 
-    /** The topics that come are how this thread knows that the other one has polled on. */
+    /** Each new topic in the assignment shows that the polling thread is still running. */
     @Test
-    void whoWaitsForRecordsForLongerThanThatStays() {
+    void pollLongerThanMaxPollIntervalKeepsTheMembership() {
         Consumer patient = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(5)));
         patient.subscribe(Pattern.compile("orders-.*"));
         CompletableFuture<List<ConsumerRecord>> polled =
@@ -873,20 +879,20 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whatIsSubscribedWhileTheGroupIsJoinedCounts() {
+    void subscriptionChangeDuringJoinTakesEffect() {
         cluster.createTopic("orders", 1);
         cluster.createTopic("returns", 1);
         Consumer consumer = consumer(MANUAL);
-        synchronized (cluster.groups()) { // which hears of the first when both are on their way
+        synchronized (cluster.groups()) { // blocks the coordinator until both subscriptions are made
             consumer.subscribe(List.of("orders"));
             consumer.subscribe(List.of("orders", "returns"));
         }
         pollUntil(() -> consumer.assignment().size() == 2, new ArrayList<>(), consumer);
     }
 
-    /** As after {@code kill -9}: the place is taken until the session of the process before is over. */
+    /** After {@code kill -9}, the instance id stays in use until the previous process's session expires. */
     @Test
-    void anInstanceWhosePlaceIsTakenSaysSoAndGetsItWhenItIsFree() {
+    void instanceIdInUseIsReportedUntilTheIdIsFree() {
         cluster.createTopic("orders", 1);
         cluster.groups().setInstanceInUse(true);
         Consumer consumer = consumer(MANUAL.withInstanceId("till-3"));
@@ -900,9 +906,9 @@ class GroupConsumerTest {
         pollUntil(() -> consumer.assignment().size() == 1, new ArrayList<>(), consumer);
     }
 
-    /** Or else what is written before the next member begins would be nobody's. */
+    /** Otherwise records that are written before the next member starts would be skipped. */
     @Test
-    void whereWorkersBeginIsCommittedAlsoIfNothingComes() {
+    void forEachCommitsItsStartPositionEvenWithoutRecords() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 3);
         Consumer consumer = fixture.client.newConsumer(
@@ -920,7 +926,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void aHeartbeatIsNotHeldBackForLongerThanThereIsTimeToPoll() {
+    void heartbeatWaitDoesNotExceedMaxPollInterval() {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(2)));
         consumer.subscribe(List.of("orders"));
@@ -928,9 +934,9 @@ class GroupConsumerTest {
         assertThat(cluster.groups().waitMillisMax()).isLessThanOrEqualTo(2_001);
     }
 
-    /** Others have read on, in the partition that went and came back. */
+    /** Another member advanced the partition between its revocation and its return. */
     @Test
-    void anAnswerAboutOffsetsThatIsOlderThanTheAssignmentIsOfNoUse() {
+    void offsetFetchResponseFromAnEarlierAssignmentIsIgnored() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
         FakeGroups groups = cluster.groups();
@@ -971,9 +977,12 @@ class GroupConsumerTest {
                 .sum();
     }
 
-    /** The worker has a record of the partition that is to go: it goes when that is handled and committed. */
+    /**
+     * A worker holds a record of the revoked partition. The partition is released once that record is handled and
+     * committed.
+     */
     @Test
-    void aPartitionIsLetGoOfWhenItsWorkersAreDone() {
+    void partitionIsReleasedOnlyWhenItsWorkersAreDone() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 2);
         CountDownLatch begun = new CountDownLatch(2);
@@ -1002,7 +1011,7 @@ class GroupConsumerTest {
     }
 
     @Test
-    void whatMakesNoSenseIsRefused() {
+    void invalidCombinationsOfCallsAreRejected() {
         cluster.createTopic("orders", 1);
         Consumer alone = fixture.client.newConsumer();
         assertThatThrownBy(() -> alone.subscribe(List.of("orders"))).isInstanceOf(IllegalStateException.class);

@@ -3,7 +3,7 @@ package io.millrace.client;
 import io.millrace.protocol.v1.ProduceResponse;
 import java.util.concurrent.CountDownLatch;
 
-/** A produce request that a {@link FakeCluster} keeps until the test lets it go on, in the usual way. */
+/** A fault that holds a produce request until the test releases it. The request is then processed normally. */
 final class HeldProduce implements FakeCluster.Fault {
     private final CountDownLatch arrived = new CountDownLatch(1);
     private final CountDownLatch released = new CountDownLatch(1);

@@ -45,7 +45,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void aBatchWhoseAnswerIsLostIsWrittenOnce() {
+    void batchWithLostResponseIsWrittenOnce() {
         cluster.createTopic("orders", 1);
         cluster.nextProduce(ANSWER_LOST, ANSWER_LOST);
         Producer producer = fixture.client.newProducer();
@@ -57,7 +57,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void whoSentToAPartitionThatIsGoneLearnsWhichThereAre() {
+    void sendToARemovedPartitionRefreshesThePartitionCount() {
         cluster.createTopic("orders", 8);
         Producer producer = fixture.client.newProducer();
         producer.sendSync(value("before").toPartition(7));
@@ -73,7 +73,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void withoutAnIdRecordsFailWhenTheirTimeIsOver() {
+    void recordsFailAtTheDeliveryTimeoutWithoutAProducerId() {
         cluster.createTopic("orders", 1);
         cluster.refuseProducers();
         Producer producer = fixture.client.newProducer(
@@ -86,13 +86,13 @@ class IdempotentProducerTest {
             assertThat(ClientFixture.failureOf(each).reason().isRetriable()).isTrue();
         }
         assertThat(ClientFixture.failureOf(sent.get(0)).reason())
-                .as("the cause, since nothing was before it")
-                .isNotEqualTo(FailureReason.DEADLINE_PASSED);
+                .as("the first record gets the underlying error")
+                .isNotEqualTo(FailureReason.REQUEST_TIMED_OUT);
         assertThat(Duration.ofNanos(fixture.timers.nanoTime())).isLessThan(Duration.ofSeconds(25));
     }
 
     @Test
-    void whateverIsLostEveryRecordIsThereOnceAndInOrder() {
+    void recordsAreWrittenOnceAndInOrderDespiteLostRequestsAndResponses() {
         cluster.createTopic("orders", 3);
         Random random = new Random(7);
         for (int i = 0; i < 60; i++) {
@@ -106,7 +106,8 @@ class IdempotentProducerTest {
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(1024)
                 .withCompression(BatchCompression.LZ4)
-                .withDeliveryTimeout(Duration.ofHours(1))); // the clock also passes by what other batches wait
+                // the back-offs of other batches also advance the virtual clock
+                .withDeliveryTimeout(Duration.ofHours(1)));
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
         for (int i = 0; i < 3_000; i++) {
             sent.add(producer.send(value(Integer.toString(i)).toPartition(i % 3)));
@@ -129,10 +130,10 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void theHalvesOfABatchThatWasTooLargeAreNumberedOneAfterTheOther() throws InterruptedException {
+    void halvesOfASplitBatchGetConsecutiveSequences() throws InterruptedException {
         cluster.createTopic("orders", 1);
         cluster.limitRequestsTo(300);
-        HeldProduce held = new HeldProduce(); // the others gather meanwhile
+        HeldProduce held = new HeldProduce(); // the other records accumulate meanwhile
         cluster.nextProduce(held, FakeCluster.Append::run, ANSWER_LOST);
         Producer producer = fixture.client.newProducer();
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
@@ -151,7 +152,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void afterABatchOfUnknownOutcomeTheNextBeginsAnEpochAndFencesIt() {
+    void newEpochFencesABatchWithUnknownOutcome() {
         cluster.createTopic("orders", 1);
         List<FakeCluster.Append> late = new ArrayList<>();
         cluster.nextProduce(append -> {
@@ -169,7 +170,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void aBatchThatWasSurelyNotWrittenLeavesNoGap() {
+    void rejectedBatchLeavesNoSequenceGap() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
@@ -181,7 +182,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void aPartitionThatForgotTheProducerGetsTheBatchUnderANewEpoch() {
+    void batchIsResentWithANewEpochAfterProducerStateIsEvicted() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
@@ -193,7 +194,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void aTopicMadeAnewUnderTheSameNameIsWrittenToFromItsBeginning() {
+    void recreatedTopicIsWrittenFromOffsetZero() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("old")).join();
@@ -204,7 +205,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void aBatchThatMayHaveBeenWrittenIsNotSentToAPartitionThatForgotTheProducer() {
+    void possiblyWrittenBatchIsNotResentAfterProducerStateIsEvicted() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
@@ -222,7 +223,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void aGapFailsTheBatchAndTheNextGoesOn() {
+    void sequenceGapFailsTheBatchAndTheNextOneSucceeds() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
@@ -234,7 +235,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void aFencedProducerGoesOnUnderAnotherId() {
+    void fencedProducerContinuesWithANewId() {
         cluster.createTopic("orders", 2);
         Producer producer = fixture.client.newProducer();
         producer.send(value("elsewhere").toPartition(1)).join();
@@ -249,7 +250,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void aBatchThatMayHaveBeenWrittenBeforeItWasFencedIsNotSentAgain() {
+    void possiblyWrittenBatchIsNotResentAfterFencing() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         cluster.nextProduce(ANSWER_LOST, refusing(Status.Code.FAILED_PRECONDITION, ErrorReason.PRODUCER_FENCED));
@@ -262,7 +263,7 @@ class IdempotentProducerTest {
     }
 
     @Test
-    void severalBatchesAreUnderWayAtOnceAndThoseThatComeTooEarlyAreSentAgain() throws InterruptedException {
+    void pipelinedBatchesThatArriveOutOfOrderAreResent() throws InterruptedException {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
         producer.send(value("first")).join();
@@ -270,11 +271,11 @@ class IdempotentProducerTest {
         CountDownLatch othersArrived = new CountDownLatch(4);
         cluster.nextProduce(append -> {
             arrived.countDown();
-            othersArrived.await(); // only then its turn comes
+            othersArrived.await(); // append only after the later batches have arrived
             return append.run();
         });
         List<String> values =
-                IntStream.range(0, 8).mapToObj(i -> i + "x".repeat(600)).toList(); // one to a batch
+                IntStream.range(0, 8).mapToObj(i -> i + "x".repeat(600)).toList(); // one record per batch
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
         sent.add(producer.send(value(values.get(0))));
         arrived.await();
@@ -284,7 +285,7 @@ class IdempotentProducerTest {
                     return append.run();
                 } finally {
                     othersArrived.countDown();
-                    othersArrived.await(); // whoever hears that one came too early sends none behind it
+                    othersArrived.await(); // delay the rejections, which would stop further sends
                 }
             });
         }
@@ -294,11 +295,12 @@ class IdempotentProducerTest {
             assertThat(sent.get(i).join().offset()).isEqualTo(i + 1);
         }
         assertThat(cluster.values("orders", 0)).startsWith("first").endsWith(values.toArray(String[]::new));
-        assertThat(cluster.produceLog()).hasSizeGreaterThanOrEqualTo(1 + 8 + 4); // who is sent again may be early again
+        // a resent batch may arrive out of order again
+        assertThat(cluster.produceLog()).hasSizeGreaterThanOrEqualTo(1 + 8 + 4);
     }
 
     @Test
-    void aFailedBatchDoesNotTakeThoseBehindItAlong() throws InterruptedException {
+    void failedBatchDoesNotFailLaterBatches() throws InterruptedException {
         cluster.createTopic("orders", 1);
         CountDownLatch arrived = new CountDownLatch(1);
         CountDownLatch othersArrived = new CountDownLatch(2);
@@ -312,10 +314,10 @@ class IdempotentProducerTest {
                 return append.run();
             } finally {
                 othersArrived.countDown();
-                othersArrived.await(); // as above
+                othersArrived.await(); // delay the rejections, which would stop further sends
             }
         };
-        String filling = "x".repeat(600); // one to a batch
+        String filling = "x".repeat(600); // one record per batch
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
         CompletableFuture<RecordPosition> bad = producer.send(value("bad"));
         arrived.await();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Reading, administration, and finding a broker that answers. */
+/** Tests partition readers, administration and broker discovery. */
 @Timeout(30)
 class MillraceClientTest {
     private final ClientFixture fixture = new ClientFixture();
@@ -33,7 +33,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void aFetchBeginsAtTheOffsetEvenInsideABatch() {
+    void fetchStartsAtTheRequestedOffsetEvenInsideABatch() {
         cluster.createTopic("orders", 1);
         write("orders", 10);
         PartitionReader reader = fixture.client.reader("orders", 0);
@@ -47,7 +47,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void anOffsetOutOfRangeTellsTheRange() {
+    void offsetOutOfRangeErrorIncludesTheValidRange() {
         cluster.createTopic("orders", 1);
         write("orders", 3);
         MillraceException failure = failureOf(fixture.client.reader("orders", 0).fetch(4));
@@ -56,7 +56,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void oneBrokerThatAnswersIsEnough() {
+    void oneReachableBrokerIsEnough() {
         cluster.createTopic("orders", 1);
         cluster.moveLeader("orders", 0, 3);
         cluster.broker(1).kill();
@@ -66,9 +66,12 @@ class MillraceClientTest {
         assertThat(cluster.records("orders", 0)).hasSize(1);
     }
 
-    /** Seen on a busy machine: the first address refused after three seconds, and the others were not asked. */
+    /**
+     * Regression test: on a busy machine the first address refused the connection after three seconds, and the others
+     * were never tried.
+     */
     @Test
-    void theOneThatAnswersIsFoundHoweverLongTheOthersTakeToRefuse() {
+    void reachableBrokerIsFoundEvenIfOthersAreSlowToRefuse() {
         for (int alive = 1; alive <= 3; alive++) {
             try (ClientFixture slow = new ClientFixture();
                     MillraceClient client = slow.client(Duration.ofSeconds(10), Duration.ofSeconds(4))) {
@@ -83,7 +86,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void aClusterThatNeverAnsweredIsGivenUpEarly() {
+    void callFailsEarlyIfNoBrokerHasEverResponded() {
         cluster.close();
         MillraceException failure = catchThrowableOfType(
                 MillraceException.class, () -> fixture.client.admin().describeCluster());
@@ -96,7 +99,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void aProducerThatIsClosedIsForgotten() {
+    void closedProducerIsReleased() {
         Producer first = fixture.client.newProducer();
         Producer second = fixture.client.newProducer();
         assertThat(fixture.client.openProducers()).isEqualTo(2);
@@ -110,7 +113,7 @@ class MillraceClientTest {
 
     @Test
     @Timeout(60)
-    void aProducerIsReleasedAfterAnInterruptedClose() throws InterruptedException {
+    void producerIsReleasedAfterAnInterruptedClose() throws InterruptedException {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
@@ -132,7 +135,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void aClosedConsumerIsReleased() {
+    void closedConsumerIsReleased() {
         Consumer consumer = fixture.client.newConsumer();
         assertThat(fixture.client.openConsumers()).isEqualTo(1);
         consumer.close();
@@ -140,7 +143,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void aClusterThatHasAnsweredIsWaitedFor() {
+    void callRetriesForTheFullTimeoutOnceABrokerHasResponded() {
         fixture.client.admin().describeCluster();
         cluster.close();
         MillraceException failure = catchThrowableOfType(
@@ -151,7 +154,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void oldMetadataIsAskedForAgainWhileItIsUsed() {
+    void expiredMetadataIsRefreshedWhileInUse() {
         cluster.createTopic("orders", 1);
         write("orders", 1);
         int asked = cluster.metadataLog().size();
@@ -164,7 +167,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void aTopicThatWasCreatedAgainIsAnother() {
+    void recreatedTopicHasANewIdAndNoRecords() {
         Admin admin = fixture.client.admin();
         long first = admin.createTopic("orders", 1, 3).id();
         write("orders", 5);
@@ -176,13 +179,13 @@ class MillraceClientTest {
     }
 
     @Test
-    void aDrainIsAskedForAgainWhenItsAnswerIsLost() {
+    void drainIsRetriedAfterALostResponse() {
         assertThat(fixture.client.admin().drainBroker(2, false).moves()).isEmpty();
         assertThat(cluster.drained).containsExactly(2);
     }
 
     @Test
-    void aRefusedChangeSaysWhy() {
+    void rejectedAdminRequestReportsItsErrorCode() {
         MillraceException failure = catchThrowableOfType(
                 MillraceException.class, () -> fixture.client.admin().createTopic("a/b", 1, 3));
         assertThat(failure.reason()).isEqualTo(FailureReason.INVALID_TOPIC_NAME);
@@ -190,7 +193,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void closingFailsWhatIsUnderWay() {
+    void closeFailsCallsInProgress() {
         cluster.createTopic("orders", 1);
         cluster.moveLeader("orders", 0, null);
         fixture.timers.hold();
@@ -201,7 +204,7 @@ class MillraceClientTest {
     }
 
     @Test
-    void whatIsWithABrokerWhenAnInterruptedThreadClosesTheClientMayBeWritten() throws InterruptedException {
+    void interruptedCloseFailsInFlightRecordsWithUnknownOutcome() throws InterruptedException {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The ways to send, and what an application can hook in. */
+/** Tests the send variants, custom partitioners and interceptors. */
 @Timeout(30)
 class ProducerApiTest {
     private final ClientFixture fixture = new ClientFixture();
@@ -45,7 +45,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void aBatchHasAResultForEachRecordAndABadOneTakesNoOtherAlong() {
+    void sendBatchHasAResultPerRecordAndInvalidRecordsFailAlone() {
         cluster.createTopic("orders", 2);
         cluster.limitRequestsTo(2_000);
         List<ProducerRecord> records = new ArrayList<>();
@@ -67,7 +67,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void whatIsSentTogetherTravelsTogether() {
+    void sendBatchUsesASingleRequest() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.sendSync(value("first"));
@@ -78,7 +78,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void whatIsSentTogetherMayBeMoreThanTheBufferHolds() {
+    void sendBatchMayExceedTheBufferSize() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(10_000).withBufferBytesMax(10_000));
@@ -90,12 +90,12 @@ class ProducerApiTest {
     }
 
     @Test
-    void anEmptyBatchHasNoResults() {
+    void emptyBatchHasNoResults() {
         assertThat(fixture.client.newProducer().sendBatch(List.of()).join()).isEmpty();
     }
 
     @Test
-    void aCallbackHearsOfSuccessAndOfFailure() {
+    void callbackReceivesSuccessAndFailure() {
         cluster.createTopic("orders", 1);
         CompletableFuture<RecordPosition> heard = new CompletableFuture<>();
         CompletableFuture<MillraceException> failed = new CompletableFuture<>();
@@ -107,7 +107,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void aCallbackThatThrowsKeepsNobodyFromHearing() {
+    void throwingCallbackDoesNotAffectOtherCallbacks() {
         cluster.createTopic("orders", 1);
         CompletableFuture<Throwable> reported = new CompletableFuture<>();
         Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
@@ -116,21 +116,21 @@ class ProducerApiTest {
             Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
             fixture.timers.hold();
             producer.send(value("1"), (position, failure) -> {
-                throw new IllegalStateException("a fault of the application");
+                throw new IllegalStateException("application error");
             });
             CompletableFuture<RecordPosition> inTheSameBatch = producer.send(value("2"));
             producer.flush();
 
             assertThat(inTheSameBatch.join().offset()).isOne();
-            assertThat(reported.join()).hasMessage("a fault of the application");
+            assertThat(reported.join()).hasMessage("application error");
         } finally {
             Thread.setDefaultUncaughtExceptionHandler(before);
         }
     }
 
-    /** It would wait for ever, and with it all that comes after it. */
+    /** Waiting would deadlock the callback and every later one. */
     @Test
-    void aCallbackThatWaitsForItsProducerHearsThatItCannot() {
+    void blockingOnTheProducerFromACallbackThrows() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         List<Runnable> waits =
@@ -144,7 +144,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void sendSyncReturnsThePositionOrThrows() {
+    void sendSyncReturnsMetadataOrThrows() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
 
@@ -155,7 +155,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void closingInTimeLeavesNothing() {
+    void closeWithinTheTimeoutDeliversAllRecords() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
         fixture.timers.hold();
@@ -166,7 +166,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void closingTooLateFailsWhatIsLeftAndTellsWhatMayBeThere() throws InterruptedException {
+    void closeTimeoutFailsRemainingRecordsAndMarksInFlightOnesAsUnknown() throws InterruptedException {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
@@ -186,7 +186,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void aChooserDecidesForRecordsThatNameNoPartition() {
+    void partitionerAppliesOnlyToRecordsWithoutAPartition() {
         cluster.createTopic("orders", 3);
         PartitionChooser last = (record, partitions) -> partitions - 1;
         Producer producer =
@@ -197,7 +197,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void aChooserThatChoosesAPartitionThatDoesNotExistIsTold() {
+    void sendThrowsIfThePartitionerReturnsAnInvalidPartition() {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser((record, partitions) -> -1)));
@@ -208,7 +208,7 @@ class ProducerApiTest {
     }
 
     @Test
-    void aChooserThatFailsForWantOfPartitionsGetsThemOnceTheyAreThere() {
+    void failingPartitionerSeesNewPartitionsAfterMetadataRefresh() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser((record, partitions) -> 2)));
@@ -217,14 +217,15 @@ class ProducerApiTest {
         cluster.createTopic("orders", 3);
         fixture.timers.pass(Duration.ofMinutes(1));
 
-        while (catchThrowable(() -> producer.sendSync(value("1"))) != null) { // nobody waits for the answer
+        // the metadata is refreshed in the background
+        while (catchThrowable(() -> producer.sendSync(value("1"))) != null) {
             Thread.onSpinWait();
         }
         assertThat(cluster.values("orders", 2)).containsExactly("1");
     }
 
     @Test
-    void interceptorsSeeEachRecordGoAndItsOutcomeCome() {
+    void interceptorsSeeEachRecordAndItsResult() {
         cluster.createTopic("orders", 1);
         ConcurrentLinkedQueue<String> seen = new ConcurrentLinkedQueue<>();
         ProducerInterceptor tracing = new ProducerInterceptor() {
@@ -239,7 +240,7 @@ class ProducerApiTest {
                 seen.add(record.headers().size()
                         + (position == null ? "" : " at " + position.offset())
                         + (failure == null ? "" : " " + failure.reason()));
-                throw new IllegalStateException("harms nobody");
+                throw new IllegalStateException("must not affect the send");
             }
         };
         ProducerInterceptor second = new ProducerInterceptor() {

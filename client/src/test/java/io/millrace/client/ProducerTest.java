@@ -42,7 +42,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(30)
 class ProducerTest {
-    /** As people say it who come from Kafka. */
+    /** The way Kafka users commonly express an infinite timeout. */
     private static final Duration FOR_EVER = Duration.ofMillis(Long.MAX_VALUE);
 
     private final ClientFixture fixture = new ClientFixture();
@@ -54,7 +54,7 @@ class ProducerTest {
     }
 
     @Test
-    void aPositionTellsHowDurableItIs() {
+    void recordMetadataReportsTheFlushPolicy() {
         cluster.createTopic("orders", 1);
         cluster.createTopic("logs", 1, Map.of("flush.policy", "os"));
         Producer producer = fixture.client.newProducer();
@@ -63,7 +63,7 @@ class ProducerTest {
     }
 
     @Test
-    void recordsComeBackAsTheyWereSentWithTheirPositions() {
+    void recordsAreStoredUnchangedAndAcknowledgedWithTheirMetadata() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         ProducerRecord full = ProducerRecord.of("orders", Bytes.utf8("k"), Bytes.utf8("v"))
@@ -92,7 +92,7 @@ class ProducerTest {
     @Test
     void orderWithinAPartitionSurvivesRetries() {
         cluster.createTopic("orders", 1);
-        // Every other request fails, in ways that may or may not have been applied.
+        // Every other request fails with a retriable error.
         for (int i = 0; i < 20; i++) {
             cluster.nextProduce(
                     append -> {
@@ -113,7 +113,7 @@ class ProducerTest {
     }
 
     @Test
-    void recordsGatherInOneBatchWhileARequestIsUnderWay() throws InterruptedException {
+    void recordsAccumulateInOneBatchWhileARequestIsInFlight() throws InterruptedException {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
@@ -130,7 +130,7 @@ class ProducerTest {
     }
 
     @Test
-    void whoFlushesDoesNotWaitForTheRequestUnderWayToSendTheRest() throws InterruptedException {
+    void flushSendsThePartialBatchWhileARequestIsInFlight() throws InterruptedException {
         cluster.createTopic("orders", 1);
         HeldProduce first = new HeldProduce();
         HeldProduce second = new HeldProduce();
@@ -152,7 +152,7 @@ class ProducerTest {
     }
 
     @Test
-    void lingeringRecordsWaitForCompanyUntilTheTimeIsOver() {
+    void recordsWaitForTheLingerTime() {
         cluster.createTopic("orders", 1);
         fixture.timers.hold();
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(5)));
@@ -166,7 +166,7 @@ class ProducerTest {
     }
 
     @Test
-    void aRecordDoesNotLingerUntilItsTimeIsOver() {
+    void lingerIsCappedBelowTheDeliveryTimeout() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
         assertThat(producer.sendSync(value("orders", "alone")).offset()).isZero();
@@ -184,7 +184,7 @@ class ProducerTest {
     }
 
     @Test
-    void withoutIdempotenceABatchWhoseAnswerIsLostMayBeThereTwiceAndIsCounted() {
+    void withoutIdempotenceALostResponseCausesACountedDuplicate() {
         cluster.createTopic("orders", 1);
         cluster.nextProduce(append -> {
             append.run();
@@ -198,7 +198,7 @@ class ProducerTest {
     }
 
     @Test
-    void aFailureAfterAnUnknownOutcomeStaysUnknown() {
+    void failureAfterAnUnknownOutcomeStaysUnknown() {
         cluster.createTopic("orders", 1);
         cluster.nextProduce(
                 append -> {
@@ -215,14 +215,14 @@ class ProducerTest {
     }
 
     @Test
-    void aKilledLeaderIsReplacedByItsSuccessor() throws InterruptedException {
+    void producerFailsOverToTheNewLeader() throws InterruptedException {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("orders", "before")).join();
         CountDownLatch arrived = new CountDownLatch(1);
         cluster.nextProduce(append -> {
             arrived.countDown();
-            // Until the broker is killed.
+            // Block until the broker is killed.
             new CountDownLatch(1).await();
             throw new AssertionError();
         });
@@ -238,7 +238,7 @@ class ProducerTest {
     }
 
     @Test
-    void aBrokerThatComesBackIsUsedAgain() {
+    void restartedBrokerIsUsedAgain() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("orders", "1")).join();
@@ -256,7 +256,7 @@ class ProducerTest {
     }
 
     @Test
-    void aTopicThatIsWrittenToIsAskedForAgainWhenWhatIsKnownHasGrownOld() {
+    void sendRefreshesExpiredMetadata() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.sendSync(value("orders", "1"));
@@ -265,13 +265,13 @@ class ProducerTest {
 
         fixture.timers.pass(Duration.ofMinutes(1));
         producer.sendSync(value("orders", "3"));
-        while (cluster.metadataLog().size() == 1) { // nobody waits for the answer
+        while (cluster.metadataLog().size() == 1) { // the metadata is refreshed in the background
             Thread.onSpinWait();
         }
     }
 
     @Test
-    void aSendWaitsForItsTopicsMetadataForAsLongAsItIsToldTo() {
+    void sendWaitsForMetadataForTheConfiguredTime() {
         cluster.createTopic("orders", 1);
         assertThat(fixture.client.admin().describeCluster().brokers()).hasSize(3);
         IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).kill());
@@ -279,7 +279,8 @@ class ProducerTest {
                 ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(FOR_EVER));
         CompletableFuture<RecordPosition> sent =
                 CompletableFuture.supplyAsync(() -> producer.sendSync(value("orders", "x")));
-        while (fixture.timers.nanoTime() < Duration.ofMinutes(2).toNanos()) { // a question has half a minute
+        // each metadata request times out after 30 s
+        while (fixture.timers.nanoTime() < Duration.ofMinutes(2).toNanos()) {
             Thread.onSpinWait();
         }
         IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).restart());
@@ -289,11 +290,11 @@ class ProducerTest {
     }
 
     @Test
-    void wantOfMemoryFailsARecordAndNotThoseAfterIt() {
+    void outOfMemoryFailsOneRecordButNotLaterOnes() {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer();
         assertThat(fixture.client.partitions("orders")).isEqualTo(3);
-        fixture.wantMemoryOnce(); // of the three leaders, one was asked already
+        fixture.wantMemoryOnce(); // one of the three leaders is already connected
 
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
         for (int partition = 0; partition < 3; partition++) {
@@ -310,7 +311,7 @@ class ProducerTest {
     }
 
     @Test
-    void aLeaderHintIsFollowedWithoutWaiting() {
+    void leaderHintIsFollowedWithoutBackoff() {
         cluster.createTopic("orders", 1);
         cluster.strictLeaders();
         Producer producer = fixture.client.newProducer();
@@ -323,7 +324,7 @@ class ProducerTest {
     }
 
     @Test
-    void aBrokerThatPassesRequestsOnIsAskedOnceMoreAtMost() {
+    void producerSwitchesToTheLeaderAfterOneForwardedRequest() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("orders", "1")).join();
@@ -335,7 +336,7 @@ class ProducerTest {
     }
 
     @Test
-    void anElectionIsWaitedForWithGrowingPauses() {
+    void retriesDuringAnElectionBackOffExponentially() {
         cluster.createTopic("orders", 1);
         for (int i = 0; i < 8; i++) {
             cluster.nextProduce(append -> {
@@ -351,7 +352,7 @@ class ProducerTest {
     }
 
     @Test
-    void anOverloadedBrokerIsLeftAloneForAsLongAsItAsks() {
+    void retryHonorsTheDelayRequestedByAnOverloadedBroker() {
         cluster.createTopic("orders", 1);
         cluster.nextProduce(append -> {
             throw FakeCluster.error(
@@ -363,7 +364,7 @@ class ProducerTest {
     }
 
     @Test
-    void aRecordFailsWhenItsTimeIsOver() {
+    void recordFailsAtTheDeliveryTimeout() {
         cluster.createTopic("orders", 1);
         cluster.moveLeader("orders", 0, null);
         Producer producer = fixture.client.newProducer();
@@ -379,7 +380,7 @@ class ProducerTest {
     }
 
     @Test
-    void recordsBehindAFailedBatchAreWritten() {
+    void recordsAfterAFailedBatchAreWritten() {
         cluster.createTopic("orders", 1);
         cluster.nextProduce(append -> {
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH, null, Map.of());
@@ -389,9 +390,9 @@ class ProducerTest {
         assertThat(producer.send(value("orders", "good")).join().offset()).isZero();
     }
 
-    /** Whoever loads a file in order can go on at the first line that failed. */
+    /** This lets an application that loads a file in order resume at the first failed line. */
     @Test
-    void nothingLeavesBehindARecordThatFailedIfThatIsTheLast() {
+    void stopOnFailureSendsNothingAfterAFailedRecord() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(1024)
@@ -415,9 +416,9 @@ class ProducerTest {
         assertThat(cluster.values("orders", 0)).containsExactly("good");
     }
 
-    /** Once they were given up one within the other. */
+    /** Regression test: the partitions used to be failed recursively. */
     @Test
-    void aProducerThatStopsGivesUpVeryManyPartitions() {
+    void stopOnFailureHandlesThousandsOfPartitions() {
         int partitions = 2_000;
         cluster.createTopic("orders", partitions);
         fixture.timers.hold();
@@ -433,7 +434,7 @@ class ProducerTest {
         });
         ProducerRecord large = value("orders", "x".repeat(900)).toPartition(0);
         CompletableFuture<RecordPosition> bad = producer.send(large);
-        var unused = producer.send(large); // so the first is not waited with
+        var unused = producer.send(large); // closes the first batch, so that it does not linger
 
         assertThat(failureOf(bad).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
         assertThat(lingering)
@@ -442,7 +443,7 @@ class ProducerTest {
     }
 
     @Test
-    void whatIsRefusedAtOnceLetsWhatWasSentBeforeItLeave() {
+    void immediateRejectionStillDeliversEarlierRecords() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBufferBytesMax(512 * 1024).withStopAtFailure(true));
@@ -457,7 +458,7 @@ class ProducerTest {
     }
 
     @Test
-    void aRecordThatCannotBePutIntoABatchFailsAloneAndNobodyWaitsForIt() {
+    void recordThatCannotBeAppendedFailsAloneAndDoesNotBlockClose() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         fixture.timers.failOnce();
@@ -467,9 +468,9 @@ class ProducerTest {
         producer.close();
     }
 
-    /** The call that takes several keeps them for a moment. */
+    /** {@code sendBatch} holds its records briefly before it appends them. */
     @Test
-    void whatIsTakenWhileTheProducerIsAbandonedDoesNotLeave() {
+    void recordsAppendedAfterAForcedCloseAreNotSent() {
         cluster.createTopic("orders", 1);
         CompletableFuture<Producer> closing = new CompletableFuture<>();
         Producer producer = fixture.client.newProducer(
@@ -490,7 +491,7 @@ class ProducerTest {
     }
 
     @Test
-    void aBatchTooLargeForTheBrokerIsSplitAndOnlyTheRecordTooLargeFails() {
+    void oversizedBatchIsSplitAndOnlyTheOversizedRecordFails() {
         cluster.createTopic("orders", 1);
         cluster.limitRequestsTo(300);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
@@ -512,7 +513,7 @@ class ProducerTest {
     }
 
     @Test
-    void aFullBufferFailsAtOnceIfSendsMayNotBlock() throws InterruptedException {
+    void fullBufferFailsImmediatelyIfSendsMayNotBlock() throws InterruptedException {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
@@ -520,7 +521,7 @@ class ProducerTest {
                 .withBatchBytesMax(1024)
                 .withBufferBytesMax(1024)
                 .withBlockMax(Duration.ZERO));
-        // The metadata is a wait as well.
+        // Load the metadata first, because a send may not block for it either.
         fixture.client.partitions("orders");
         CompletableFuture<RecordPosition> first = producer.send(value("orders", "x".repeat(800)));
         MillraceException failure = failureOf(producer.send(value("orders", "y".repeat(800))));
@@ -535,7 +536,7 @@ class ProducerTest {
     }
 
     @Test
-    void aSendIntoAFullBufferWaitsForRoom() throws InterruptedException {
+    void sendWaitsForBufferSpace() throws InterruptedException {
         cluster.createTopic("orders", 1);
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
@@ -551,7 +552,7 @@ class ProducerTest {
     }
 
     @Test
-    void aKeyDecidesThePartitionAsInKafka() {
+    void keyDeterminesThePartitionAsInKafka() {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer();
         for (int i = 0; i < 20; i++) {
@@ -563,7 +564,7 @@ class ProducerTest {
     }
 
     @Test
-    void recordsWithoutKeysFillOnePartitionAfterTheOther() {
+    void recordsWithoutKeysAreSpreadEvenlyAcrossPartitions() {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
         sendNumbers(producer, "orders", 3_000);
@@ -574,9 +575,9 @@ class ProducerTest {
         }
     }
 
-    /** Else what is left of each would wait for the next turn, or leave as a small batch of its own. */
+    /** Otherwise each partition's remainder would wait a full round, or be sent as a separate small batch. */
     @Test
-    void aBatchWithoutKeysLeavesWhenTheNextPartitionHasItsTurn() {
+    void batchIsSentWhenTheStickyPartitionChanges() {
         cluster.createTopic("orders", 3);
         fixture.timers.hold();
         Producer producer = fixture.client.newProducer(
@@ -595,7 +596,7 @@ class ProducerTest {
     }
 
     @Test
-    void aNamedPartitionIsTaken() {
+    void explicitPartitionIsUsed() {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer();
 
@@ -614,7 +615,7 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer();
         CompletableFuture<RecordPosition> slow =
                 producer.send(value("orders", "x").toPartition(0));
-        // The order of arrival decides who meets the fault.
+        // The first request to arrive gets the fault.
         while (cluster.produceLog().isEmpty()) {
             Thread.onSpinWait();
         }
@@ -624,14 +625,17 @@ class ProducerTest {
         slow.join();
     }
 
-    /** A record that names its partition waits in the buffer; another in {@code send}. */
+    /**
+     * Returns a record for a missing topic. With an explicit partition it waits in the buffer, and otherwise in
+     * {@code send}.
+     */
     private static ProducerRecord late(String value, boolean namesPartition) {
         return namesPartition ? value("late", value).toPartition(0) : value("late", value);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aTopicThatIsCreatedLateGetsWhatWasSentBefore(boolean namesPartition) {
+    void recordsSentBeforeTheTopicIsCreatedAreDelivered(boolean namesPartition) {
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(FOR_EVER));
         CompletableFuture<RecordPosition> last = CompletableFuture.supplyAsync(() -> {
@@ -648,7 +652,7 @@ class ProducerTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aTopicThatDoesNotComeIsWaitedForOnceAndNotForEachRecord(boolean namesPartition) {
+    void missingTopicIsAwaitedOnceAndNotPerRecord(boolean namesPartition) {
         Duration patience = Duration.ofSeconds(20);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(patience));
         for (String value : List.of("a", "b", "c")) {
@@ -663,7 +667,7 @@ class ProducerTest {
     }
 
     @Test
-    void aSendThatWaitsForItsTopicEndsWithTheClient() {
+    void sendWaitingForItsTopicFailsWhenTheClientCloses() {
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(FOR_EVER));
         CompletableFuture<RecordPosition> sent =
                 CompletableFuture.supplyAsync(() -> producer.sendSync(late("a", false)));
@@ -676,7 +680,7 @@ class ProducerTest {
     }
 
     @Test
-    void aRecordWaitsForItsTopicNoLongerThanForItsDelivery() {
+    void waitForAMissingTopicIsLimitedByTheDeliveryTimeout() {
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(Duration.ofSeconds(10)));
         assertThat(failureOf(producer.send(late("a", true))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
@@ -684,7 +688,7 @@ class ProducerTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aTopicThatWasWrittenToAndIsGoneIsNotWaitedFor(boolean namesPartition) {
+    void topicDeletedAfterAWriteIsNotAwaited(boolean namesPartition) {
         cluster.createTopic("late", 1);
         Producer producer = fixture.client.newProducer();
         producer.sendSync(late("a", namesPartition));
@@ -694,7 +698,7 @@ class ProducerTest {
     }
 
     @Test
-    void anUnknownTopicIsBelievedOnlyAfterSeveralAnswers() {
+    void unknownTopicIsReportedOnlyAfterSeveralAttempts() {
         assertThatThrownBy(() -> fixture.client.partitions("missing"))
                 .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.reason())
                         .isEqualTo(FailureReason.UNKNOWN_TOPIC));
@@ -705,12 +709,12 @@ class ProducerTest {
 
     @ParameterizedTest
     @CsvSource({"1023, NONE", "1024, LZ4", "102400, LZ4", "102401, ZSTD"})
-    void automaticCompressionGoesBySize(int batchBytes, Compression codec) {
+    void automaticCompressionChoosesTheCodecByBatchSize(int batchBytes, Compression codec) {
         assertThat(CodecSelection.forSize(BatchCompression.AUTO, batchBytes)).isEqualTo(codec);
     }
 
     @Test
-    void aBadTopicNameIsRefusedWithoutAsking() {
+    void invalidTopicNameIsRejectedWithoutARequest() {
         assertThat(failureOf(fixture.client.newProducer().send(value("a/b", "x")))
                         .reason())
                 .isEqualTo(FailureReason.INVALID_TOPIC_NAME);
@@ -718,9 +722,9 @@ class ProducerTest {
     }
 
     @Test
-    void recordsThatWereThereAlreadyAreToldAsSuch() throws InterruptedException {
+    void deduplicatedRecordsAreReportedAsDuplicates() throws InterruptedException {
         cluster.createTopic("orders", 1);
-        HeldProduce held = new HeldProduce(); // the others gather meanwhile
+        HeldProduce held = new HeldProduce(); // the other records accumulate meanwhile
         cluster.nextProduce(held, append -> ProduceResponse.newBuilder()
                 .setBaseOffset(10)
                 .setRecordCount(2)
@@ -742,7 +746,7 @@ class ProducerTest {
     }
 
     @Test
-    void batchesAreCompressedAsTheirTopicHasIt() {
+    void batchesUseACodecThatTheTopicAllows() {
         cluster.createTopic("orders", 1, Map.of("compression.types", "snappy"));
         cluster.createTopic("plain", 1, Map.of("compression.types", "none"));
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withCompression(BatchCompression.AUTO));
@@ -754,10 +758,10 @@ class ProducerTest {
         assertThat(cluster.compressions("plain", 0)).containsExactly(Compression.NONE);
     }
 
-    /** Nobody has told the client yet what the topic takes, since nobody had to ask for its partitions. */
+    /** The client does not know the allowed codecs yet, because an explicit partition needs no metadata. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void aFirstBatchThatItsTopicDoesNotTakeIsCompressedOtherwise(boolean idempotent) {
+    void firstBatchIsRecompressedIfTheTopicRejectsItsCodec(boolean idempotent) {
         cluster.createTopic("orders", 1, Map.of("compression.types", "lz4"));
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withIdempotence(idempotent));
         producer.sendSync(value("orders", "x").toPartition(0));
@@ -766,9 +770,9 @@ class ProducerTest {
         assertThat(cluster.compressions("orders", 0)).containsOnly(Compression.LZ4);
     }
 
-    /** As a host name with an underscore. */
+    /** For example, a host name with an underscore. */
     @Test
-    void anAddressThatCannotBeOneFailsWhatIsSentThere() {
+    void malformedAddressFailsSendsWithConnectionFailed() {
         try (MillraceClient client =
                 MillraceClient.builder().bootstrap("broker_1:9092").build()) {
             Producer producer =
@@ -779,9 +783,9 @@ class ProducerTest {
         }
     }
 
-    /** It found room when the one before it was acknowledged, and nobody would come after it. */
+    /** The record gets buffer space when its predecessor is acknowledged, and no further record can follow it. */
     @Test
-    void whatIsTakenWhileTheProducerClosesDoesNotLinger() throws InterruptedException {
+    void recordAppendedDuringCloseDoesNotLinger() throws InterruptedException {
         cluster.createTopic("orders", 1);
         fixture.timers.hold();
         HeldProduce held = new HeldProduce();
@@ -810,7 +814,7 @@ class ProducerTest {
     }
 
     @Test
-    void closingWaitsForWhatWasSentAndRefusesMore() {
+    void closeWaitsForPendingRecordsAndRejectsNewOnes() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 100);

@@ -9,8 +9,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * Time that passes only by waiting: whoever asks to wait is called at once, and the clock stands where the wait would have
- * ended. So no test sleeps, and a minute of retries takes no time. While held, those who wait do so until released.
+ * Virtual timers. A scheduled task runs immediately and advances the clock by its delay, so tests never sleep and a
+ * minute of retries takes no time. While the timers are held, tasks wait until they are released.
  */
 public final class TestTimers implements Timers, AutoCloseable {
     private final ExecutorService executor = Executors.newSingleThreadExecutor(ClientThreads.named("test-timers"));
@@ -25,7 +25,7 @@ public final class TestTimers implements Timers, AutoCloseable {
         return nowNanos;
     }
 
-    /** The next question for the time of day fails: a place where a record can meet want of memory. */
+    /** Makes the next wall-clock read throw, to simulate an out-of-memory error while a record is appended. */
     synchronized void failOnce() {
         failing = true;
     }
@@ -34,7 +34,7 @@ public final class TestTimers implements Timers, AutoCloseable {
     public synchronized long currentTimeMillis() {
         if (failing) {
             failing = false;
-            throw new IllegalStateException("as the test wants it");
+            throw new IllegalStateException("injected by the test");
         }
         return 1_700_000_000_000L + nowNanos / 1_000_000;
     }
@@ -67,7 +67,7 @@ public final class TestTimers implements Timers, AutoCloseable {
         held.clear();
     }
 
-    /** Every wait that was asked for, in order. */
+    /** Returns the delays of all scheduled tasks, in order. */
     synchronized List<Duration> waits() {
         return List.copyOf(waits);
     }

@@ -8,11 +8,11 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 
-/** The commands of {@code bin/millrace} in this JVM; in their package, since they are no API. */
+/** Runs {@code bin/millrace} commands in this JVM. It is in their package because they are not public API. */
 public final class Commands {
     private Commands() {}
 
-    /** Runs one to its end, with nothing to read. */
+    /** Runs a command to completion with empty standard input. */
     public static Result run(String bootstrap, String... arguments) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();

@@ -38,7 +38,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three broker processes, spoken to by hand: a plain gRPC client gets the same answers from the leader and from the others. */
+/**
+ * Checks with three broker processes that a plain gRPC client gets the same responses from the leader and from the
+ * followers.
+ */
 @Tag("slow")
 class AnyBrokerTest {
     private static final int BROKERS = 3;
@@ -66,7 +69,7 @@ class AnyBrokerTest {
     }
 
     @Test
-    void everyBrokerTakesEveryRequest() throws Exception {
+    void everyBrokerServesEveryRequest() throws Exception {
         create("shared", "1", "3");
         cluster.awaitLeader("shared", 0);
         for (int id = 1; id <= BROKERS; id++) {
@@ -78,10 +81,10 @@ class AnyBrokerTest {
     }
 
     @Test
-    void whoDoesNotLeadAnswersAndNamesWhoDoes() throws Exception {
+    void nonLeaderServesRequestAndReportsLeader() throws Exception {
         create("told", "1", "3");
         cluster.awaitLeader("told", 0);
-        ProcessCluster.await("all but the leader name the leader", () -> {
+        ProcessCluster.await("all non-leaders report the leader", () -> {
             List<Optional<Integer>> leaders = new ArrayList<>();
             for (int id = 1; id <= BROKERS; id++) {
                 ProduceResponse produced = messages(id).produce(request("told", "x"));
@@ -95,19 +98,19 @@ class AnyBrokerTest {
         });
     }
 
-    /** Otherwise everything works as well, and nobody would notice that it takes longer. */
+    /** Replication also works without these connections, so no other test would notice the slowdown. */
     @Test
-    void whatIsReplicatedHasConnectionsOfItsOwn() {
+    void replicationUsesDedicatedConnections() {
         for (int id = 1; id <= BROKERS; id++) {
             int broker = id;
-            ProcessCluster.await("broker " + id + " has links to both others", () -> cluster.get(broker, "/metrics")
-                    .filter(metrics -> metrics.body().lines().anyMatch("millrace_replication_links 2.0"::equals))
+            ProcessCluster.await("broker " + id + " is connected to both other brokers", () -> cluster.get(broker, "/metrics")
+                    .filter(metrics -> metrics.body().lines().anyMatch("millrace_peer_connections 2.0"::equals))
                     .isPresent());
         }
     }
 
     @Test
-    void everyBrokerRefusesBadInputInTheSameWords() throws Exception {
+    void everyBrokerRejectsInvalidRequestsWithSameError() throws Exception {
         create("strict", "1", "3");
         cluster.awaitLeader("strict", 0);
         produce(1, "strict", "good");
@@ -136,17 +139,17 @@ class AnyBrokerTest {
             assertThat(refusal(() -> create(broker, "wide", 1, 4)))
                     .isEqualTo("FAILED_PRECONDITION INVALID_REPLICATION_FACTOR");
         }
-        assertThat(values(2, "strict")).containsExactly("good"); // nothing of all that was written
+        assertThat(values(2, "strict")).containsExactly("good"); // none of the rejected requests was written
     }
 
-    /** A broker that was away must neither serve what was deleted meanwhile, nor let it take part in the topic's successor. */
+    /** A broker that was down must not serve the deleted data, or let it join the new topic with the same name. */
     @Test
-    void aTopicDeletedAndCreatedAnewWhileABrokerWasAwayHasNoTraceOfTheOldData() throws Exception {
+    void topicRecreatedWhileBrokerWasDownHasNoOldData() throws Exception {
         create("again", "1", "3");
         int leader = cluster.awaitLeader("again", 0);
         produce(leader, "again", "old 1");
         produce(leader, "again", "old 2");
-        int away = cluster.awaitController(); // the hardest to miss: the deletion below needs another one
+        int away = cluster.awaitController(); // the hardest case, because the deletion below needs a new controller
         ProcessCluster.await(
                 "broker " + away + " has a replica",
                 () -> directories(away, "again").size() == 1);
@@ -154,7 +157,7 @@ class AnyBrokerTest {
         assertThat(cluster.administer("topic", "delete", "again", "--timeout", "150s")
                         .exitCode())
                 .isZero();
-        create("again", "1", "2"); // on the two that are there
+        create("again", "1", "2"); // on the two running brokers
         int newLeader = cluster.awaitLeader("again", 0);
         assertThat(produce(newLeader, "again", "new")).isZero();
 
@@ -165,10 +168,10 @@ class AnyBrokerTest {
             assertThat(values(id, "again")).containsExactly("new");
         }
         ProcessCluster.await(
-                "the old files are gone", () -> directories(away, "again").isEmpty());
+                "the old files are deleted", () -> directories(away, "again").isEmpty());
     }
 
-    // ------------------------------------------------------------------------------------------------------- helpers
+    // Helpers
 
     private static MessageServiceBlockingStub messages(int broker) {
         return MessageServiceGrpc.newBlockingStub(CHANNELS.get(broker - 1));
@@ -227,7 +230,7 @@ class AnyBrokerTest {
                 .toList();
     }
 
-    /** Status code and machine-readable reason. */
+    /** Returns the status code and the machine-readable reason of a failed call. */
     private static String refusal(ThrowingCallable call) throws InvalidProtocolBufferException {
         StatusRuntimeException thrown = catchThrowableOfType(StatusRuntimeException.class, call);
         Status.Code code = Objects.requireNonNull(thrown).getStatus().getCode();
@@ -235,7 +238,7 @@ class AnyBrokerTest {
         return code + " " + status.getDetails(0).unpack(ErrorInfo.class).getReason();
     }
 
-    /** Names of the directories in which a broker keeps replicas of a topic's partitions, sorted. */
+    /** Returns the sorted names of a broker's replica directories for a topic. */
     private static List<String> directories(int broker, String topic) {
         try (Stream<Path> all = Files.list(cluster.dataOf(broker).resolve("replicas"))) {
             return all.map(path -> path.getFileName().toString())

@@ -15,7 +15,10 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker that runs out of memory ends at once ({@code -XX:+ExitOnOutOfMemoryError}): so it stays within its heap if it takes everything. */
+/**
+ * Checks that a broker's memory use is bounded. A broker exits when it runs out of memory
+ * ({@code -XX:+ExitOnOutOfMemoryError}), so it has stayed within its heap if all writes succeed.
+ */
 @Tag("slow")
 class BoundedMemoryTest {
     private static final int CLIENTS = 200;
@@ -23,8 +26,8 @@ class BoundedMemoryTest {
     private static final Bytes LARGE = Bytes.wrap(new byte[512 * 1024]);
 
     @Test
-    void twoHundredClientsPushTwiceTheBrokersHeapAtOnce(@TempDir Path directory) throws Exception {
-        String limits = "millrace.client { pending-bytes = 24 MiB, connection-bytes = 8 MiB, answer-bytes = 16 MiB }";
+    void survivesConcurrentWritesOfTwiceItsHeapSize(@TempDir Path directory) throws Exception {
+        String limits = "millrace.client { pending-bytes = 24 MiB, connection-bytes = 8 MiB, response-memory = 16 MiB }";
         List<MillraceClient> clients = new ArrayList<>();
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> limits)) {
             cluster.start(1, "-Xmx200m");
@@ -37,7 +40,7 @@ class BoundedMemoryTest {
                     clients.stream().map(MillraceClient::newProducer).toList();
             sendByEach(producers, 1, Bytes.utf8("connected")).forEach(CompletableFuture::join);
 
-            cluster.pause(1); // so that all of it is there at once, however slow the clients are
+            cluster.pause(1); // so that all requests arrive at once, however slow the clients are
             List<CompletableFuture<RecordPosition>> sent = sendByEach(producers, RECORDS, LARGE);
             cluster.resume(1);
 

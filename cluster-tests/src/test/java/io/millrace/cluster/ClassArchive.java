@@ -6,22 +6,26 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
 /**
- * The classes of a broker, and those of a command, in files that are mapped instead of loading them: made once for each build, where
- * {@code bin/millrace quickstart} makes them as well. Without them everything only starts more slowly.
+ * Creates the class data sharing archives for the broker and the CLI, once per build and in the same place as
+ * {@code bin/millrace quickstart}. They only speed up startup.
  */
 final class ClassArchive {
     private static boolean looked;
 
     private ClassArchive() {}
 
-    /** @param home the root of the checkout, in which everything is packaged */
+    /**
+     * Creates the archives unless they are up to date.
+     *
+     * @param home the root of the checkout, which must be fully packaged
+     */
     static synchronized void makeIfMissing(Path home) throws IOException, InterruptedException {
         Path archive = home.resolve("target").resolve("broker.jsa");
         Path jar = home.resolve("broker").resolve("target").resolve("millrace-broker.jar");
         if (looked || isNewer(archive, jar)) {
             return;
         }
-        looked = true; // and the broker below goes without
+        looked = true; // also prevents recursion when the broker below starts
         Path directory = Files.createTempDirectory("class-archive");
         Path ofBrokers = directory.resolve("broker.jsa");
         Path ofCommands = directory.resolve("cli.jsa");

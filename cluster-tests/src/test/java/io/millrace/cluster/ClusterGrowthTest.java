@@ -18,7 +18,7 @@ class ClusterGrowthTest {
     private ProcessCluster cluster;
 
     @Test
-    void oneBrokerGrowsIntoAFaultTolerantClusterAndIsReplaced(@TempDir Path directory) throws Exception {
+    void oneBrokerGrowsIntoFaultTolerantClusterAndIsReplaced(@TempDir Path directory) throws Exception {
         try (ProcessCluster processes =
                 new ProcessCluster(directory, 4, id -> "millrace.cluster.metadata-voters = [1]\n")) {
             cluster = processes;
@@ -65,7 +65,7 @@ class ClusterGrowthTest {
             assertThat(administer("broker decommission 1 --timeout 3m")).contains("broker 1 is gone");
             awaitVoters("2 VOTER", "3 VOTER", "4 VOTER");
 
-            // The only seed and initial voter is gone for good, so the data directories must be enough.
+            // The only seed and initial voter is gone permanently, so the data directories must be enough.
             cluster.killAll();
             for (int id : List.of(3, 4)) {
                 cluster.start(id, seed);

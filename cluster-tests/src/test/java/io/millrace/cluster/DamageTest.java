@@ -13,15 +13,15 @@ import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A disk that has changed what was written to it, below a broker that runs. */
+/** Tests of on-disk corruption under a running broker. */
 @Tag("slow")
 class DamageTest {
     private static final int RECORDS = 2_000;
 
     @Test
-    void isFoundByTheScrubberAndRepairedFromTheOtherReplicas(@TempDir Path directory) throws Exception {
+    void scrubberDetectsCorruptionAndReplicaIsRebuilt(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(
-                directory, 3, id -> "millrace { scrub-rest = 1 s, scrub-rate = 64 MiB, segment-size = 64 KiB }\n")) {
+                directory, 3, id -> "millrace { scrub-interval = 1 s, scrub-rate = 64 MiB, segment-size = 64 KiB }\n")) {
             cluster.startAll();
             cluster.administer("topic", "create", "kept", "--partitions", "1", "--replication-factor", "3");
             Path lines = directory.resolve("lines");
@@ -35,19 +35,19 @@ class DamageTest {
                     .isZero();
             int leader = cluster.awaitLeader("kept", 0);
             int follower = leader % 3 + 1;
-            ProcessCluster.await("the follower has everything", () -> isInSync(cluster, leader, follower));
+            ProcessCluster.await("the follower is in sync", () -> isInSync(cluster, leader, follower));
 
             Path log = logOf(cluster, follower);
             flipSomethingIn(log);
             Path aside = log.resolveSibling(log.getFileName() + ".damaged");
-            ProcessCluster.await("the damaged log is set aside", () -> Files.isDirectory(aside));
-            ProcessCluster.await("the follower has everything again", () -> isInSync(cluster, leader, follower));
+            ProcessCluster.await("the corrupt log is moved aside", () -> Files.isDirectory(aside));
+            ProcessCluster.await("the follower is in sync again", () -> isInSync(cluster, leader, follower));
             assertThat(Files.readString(cluster.outputOf(follower)))
-                    .contains("continues with a damaged log", "the checksum of the frame does not hold")
+                    .contains("continues with a damaged log", "a frame with an invalid checksum")
                     .contains("sets its damaged log aside");
             assertThat(cluster.awaitLeader("kept", 0)).isEqualTo(leader);
 
-            // With the repaired replica as the only one that has it beside one that must agree.
+            // Without the old leader, the repaired replica is needed for every quorum.
             cluster.kill(leader);
             cluster.awaitLeader("kept", 0);
             ProcessCluster.Result read = cluster.run("consume", "kept", "--from-beginning", "--until-end");
@@ -72,7 +72,7 @@ class DamageTest {
         }
     }
 
-    /** In the records, which are nearly all that there is. */
+    /** Flips a bit in the records, which make up almost all of the segment. */
     private static void flipSomethingIn(Path log) throws IOException {
         Path segment;
         try (var files = Files.list(log)) {

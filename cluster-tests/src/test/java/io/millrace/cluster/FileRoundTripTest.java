@@ -19,16 +19,19 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A file goes in and the same bytes come out, while brokers are killed: nothing lost, nothing twice. */
+/** Produces a file and consumes the same bytes while brokers are killed, with no losses or duplicates. */
 class FileRoundTripTest {
     private static final int LINES = 100_000;
     private static final Path LICENSE = Path.of("..", "LICENSE");
 
-    /** Named after their flush policies. Records that are not forced are with the operating system, which lives: to be killed is nothing to them. */
+    /**
+     * The topics are named after their flush policies. Unflushed records stay in the page cache, so they survive a
+     * killed process.
+     */
     private static final List<String> TOPICS = List.of("commit", "os");
 
     @Test
-    void theSameBytesComeBackWhileLeaderAndFollowerAreKilledAndAfterAllAre(@TempDir Path directory)
+    void sameBytesAreConsumedAfterKillingLeaderFollowerAndAllBrokers(@TempDir Path directory)
             throws IOException, InterruptedException {
         List<String> lines = numberedLicense();
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
@@ -45,7 +48,7 @@ class FileRoundTripTest {
             }
             int both = cluster.awaitLeader("commit", 0);
             assertThat(cluster.administer("topic", "transfer-leader", "os", "-p", "0", "--to", String.valueOf(both)))
-                    .matches(result -> result.exitCode() == 0, "one broker leads both");
+                    .matches(result -> result.exitCode() == 0, "one broker leads both topics");
             try (OutputStream first = new BufferedOutputStream(producers.get(0).getOutputStream());
                     OutputStream second =
                             new BufferedOutputStream(producers.get(1).getOutputStream())) {
@@ -54,7 +57,7 @@ class FileRoundTripTest {
                 awaitHighWatermarks(cluster, 10_000);
                 int leader = cluster.awaitLeader("commit", 0);
                 Thread killer = new Thread(() -> killAndRestart(cluster, leader));
-                killer.start(); // while lines go on flowing
+                killer.start(); // while lines are still being produced
                 write(pipes, lines.subList(30_000, 60_000));
                 killer.join();
                 cluster.awaitReady(leader);
@@ -161,7 +164,7 @@ class FileRoundTripTest {
         String difference = difference(Files.readAllLines(read), written);
         assertThat(sha256(actual)).as(difference).isEqualTo(sha256(expected));
         System.out.printf(
-                "%,d lines in, the same %,d bytes out, sha256 %s%n", written.size(), actual.length, sha256(actual));
+                "produced %,d lines and consumed the same %,d bytes, sha256 %s%n", written.size(), actual.length, sha256(actual));
     }
 
     private static String difference(List<String> read, List<String> written) {

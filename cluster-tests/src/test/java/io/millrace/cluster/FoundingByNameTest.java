@@ -12,18 +12,18 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Brokers that find each other by DNS alone, with real processes and real answers. */
+/** Tests of cluster bootstrap through DNS discovery, with real processes and a real DNS server. */
 @Tag("slow")
 class FoundingByNameTest {
     private static final int BROKERS = 3;
 
     /**
-     * DNS does not tell everybody the same at first: broker 1 is not there yet for the others, who are a majority as well. It and broker 2
-     * both want to found the cluster, then.
+     * DNS initially gives inconsistent results: brokers 2 and 3, which form a majority, do not see broker 1. Brokers 1
+     * and 2 therefore both try to bootstrap the cluster.
      */
     @Test
-    @EnabledOnOs(value = OS.LINUX, disabledReason = "others have 127.0.0.1 only")
-    void brokersThatDnsTellsDifferentThingsFoundOneCluster(@TempDir Path directory) throws Exception {
+    @EnabledOnOs(value = OS.LINUX, disabledReason = "other systems have only 127.0.0.1 on loopback")
+    void inconsistentDnsResultsBootstrapOneCluster(@TempDir Path directory) throws Exception {
         int port = ProcessCluster.freePorts(1)[0];
         try (NameServer dns = new NameServer();
                 ProcessCluster cluster = ProcessCluster.onOneHttpPort(
@@ -34,12 +34,12 @@ class FoundingByNameTest {
                 cluster.start(id);
             }
             ProcessCluster.await(
-                    "somebody has founded a cluster",
+                    "a broker has bootstrapped a cluster",
                     () -> members(cluster, 1).size() > 0 || members(cluster, 2).size() > 0);
             dns.has("late.test", "127.0.0.1", "127.0.0.2", "127.0.0.3");
             awaitOneCluster(cluster);
 
-            // The lowest is killed and comes back: it finds the cluster.
+            // The broker with the lowest address restarts and must rejoin the existing cluster.
             cluster.kill(1);
             cluster.start(1);
             awaitOneCluster(cluster);
@@ -47,7 +47,7 @@ class FoundingByNameTest {
     }
 
     @Test
-    void brokersAreFoundByServiceRecords(@TempDir Path directory) throws Exception {
+    void brokersAreDiscoveredThroughSrvRecords(@TempDir Path directory) throws Exception {
         try (NameServer dns = new NameServer();
                 ProcessCluster cluster = new ProcessCluster(directory, BROKERS, id -> byName(dns, "millrace.test"))) {
             dns.hasServices("_http._tcp.millrace.test", cluster.seeds().split(","));
@@ -73,13 +73,13 @@ class FoundingByNameTest {
         for (int id = 1; id <= BROKERS; id++) {
             int asked = id;
             ProcessCluster.await(
-                    "broker " + id + " sees all in its cluster",
+                    "broker " + id + " sees all members",
                     () -> members(cluster, asked).size() == BROKERS);
         }
         assertThat(members(cluster, 1)).isEqualTo(members(cluster, 2)).isEqualTo(members(cluster, 3));
     }
 
-    /** Of the Akka cluster that a broker is in, by their addresses; none if it is in none. */
+    /** Returns the addresses in the broker's Akka cluster, or an empty set if it has not joined one. */
     private static Set<String> members(ProcessCluster cluster, int id) {
         Set<String> members = new TreeSet<>();
         cluster.page(id, "/cluster/members").ifPresent(page -> {

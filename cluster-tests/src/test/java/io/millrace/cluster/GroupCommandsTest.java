@@ -18,7 +18,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Groups from the command line, on a real broker: read, shown, moved and forgotten. {@code bin/chaos --consumers} does the rest. */
+/** Tests of the consumer group commands against a real broker. {@code bin/chaos --consumers} covers failures. */
 @Tag("slow")
 class GroupCommandsTest {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -26,13 +26,13 @@ class GroupCommandsTest {
     private static final int RECORDS = 10;
 
     @Test
-    void aGroupIsReadShownMovedAndForgotten(@TempDir Path directory) throws IOException, InterruptedException {
+    void groupIsConsumedDescribedResetAndDeleted(@TempDir Path directory) throws IOException, InterruptedException {
         try (ProcessCluster cluster = new ProcessCluster(directory, 1)) {
             cluster.startAll();
             write(cluster);
             Path output = directory.resolve("member.out");
             Process member = cluster.spawn(output, "consume", "work", "--group", "workers", "--format", "%p %o\\n");
-            ProcessCluster.await("all is handled", () -> lines(output).size() == RECORDS);
+            ProcessCluster.await("all records are consumed", () -> lines(output).size() == RECORDS);
 
             JsonNode groups =
                     json(cluster.administer("group", "list", "--json")).path("groups");
@@ -43,7 +43,7 @@ class GroupCommandsTest {
             assertThat(refused.exitCode()).isNotZero();
             assertThat(refused.err()).contains("member");
 
-            member.destroy(); // as Ctrl-C does
+            member.destroy(); // like Ctrl-C
             ProcessCluster.awaitExit(member);
             assertThat(described(cluster, "committedOffset")).containsExactly(5L, 5L);
             assertThat(described(cluster, "lag")).containsExactly(0L, 0L);
@@ -64,7 +64,7 @@ class GroupCommandsTest {
             Process producer = cluster.spawn(directory.resolve("producer.out"), "produce", "work");
             producer.getOutputStream().write("one\ntwo\n".getBytes(StandardCharsets.UTF_8));
             producer.getOutputStream().flush();
-            ProcessCluster.await("both are read", () -> total(cluster) == RECORDS + 2);
+            ProcessCluster.await("both records are written", () -> total(cluster) == RECORDS + 2);
             producer.destroy();
             ProcessCluster.awaitExit(producer);
             assertThat(Files.readString(told)).startsWith("2 records acknowledged");

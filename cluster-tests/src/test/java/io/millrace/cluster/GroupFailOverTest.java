@@ -16,7 +16,7 @@ import io.millrace.protocol.v1.DescribeGroupRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
-import io.millrace.protocol.v1.Membership;
+import io.millrace.protocol.v1.MemberSubscription;
 import io.millrace.protocol.v1.PartitionCommit;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A group outlives the broker that coordinates it. */
+/** Checks that a consumer group survives the loss of its coordinator. */
 @Tag("slow")
 class GroupFailOverTest {
     private static final String GROUP = "orders-readers";
@@ -45,7 +45,7 @@ class GroupFailOverTest {
         return HeartbeatRequest.newBuilder()
                 .setGroup(GROUP)
                 .setMemberId(member)
-                .setMembership(Membership.newBuilder().addTopics(TOPIC))
+                .setSubscription(MemberSubscription.newBuilder().addTopics(TOPIC))
                 .build();
     }
 
@@ -56,7 +56,7 @@ class GroupFailOverTest {
     }
 
     @Test
-    void aCoordinatorThatIsKilledDuringARebalanceIsReplacedAndNothingIsLost(@TempDir Path directory) throws Exception {
+    void groupStateSurvivesCoordinatorKillDuringRebalance(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3);
                 MillraceClient client = cluster.client()) {
             cluster.startAll();
@@ -89,7 +89,7 @@ class GroupFailOverTest {
             ManagedChannel other = channel(addresses.get(coordinator == 1 ? 1 : 0));
             groups = GroupServiceGrpc.newBlockingStub(other).withDeadlineAfter(60, TimeUnit.SECONDS);
 
-            // They go on where they were: a lets go, b gets, and nobody had to join again.
+            // The rebalance continues without a rejoin: a revokes partitions, and b receives them.
             HeartbeatResponse half = groups.heartbeat(beat("a", a).build());
             while (half.getMemberEpoch() == a.getMemberEpoch()) {
                 half = groups.heartbeat(beat("a", a).build());

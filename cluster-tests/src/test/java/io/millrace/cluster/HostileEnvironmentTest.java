@@ -38,13 +38,13 @@ class HostileEnvironmentTest {
     @TempDir
     private Path directory = Path.of("unset");
 
-    /** One process serves for all of these checks, to save time. */
+    /** All of these checks share one process, to save time. */
     @Test
-    void aBrokerWorksWithFewDescriptorsLittleMemoryNoLocaleAndNoTemporaryDirectory() throws Exception {
+    void brokerWorksWithFewDescriptorsLittleMemoryNoLocaleAndNoTempDir() throws Exception {
         int[] ports = ProcessCluster.freePorts(3);
         String settings =
                 """
-                millrace { data-dir = "%s/données", client.link-port = %d }
+                millrace { data-dir = "%s/données", client.native-port = %d }
                 millrace.cluster { port = %d, replication-port = %d }
                 """
                         .formatted(directory, ports[0], ports[1], ports[2]);
@@ -63,7 +63,7 @@ class HostileEnvironmentTest {
             Map<String, Integer> listeners = Map.of(
                     "client.port", portOf(cluster.addresses().get(0)),
                     "http.port", portOf(cluster.seeds()),
-                    "client.link-port", ports[0],
+                    "client.native-port", ports[0],
                     "cluster.port", ports[1],
                     "cluster.replication-port", ports[2]);
             for (Map.Entry<String, Integer> listener : listeners.entrySet()) {
@@ -167,7 +167,7 @@ class HostileEnvironmentTest {
     }
 
     @Test
-    void aDataDirectoryMountedNoexecWorksUnlessTheTemporaryDirectoryIsToo() throws Exception {
+    void noexecDataDirectoryWorksUnlessTempDirectoryIsAlsoNoexec() throws Exception {
         assumeTrue(succeeds("unshare", "-rm", "mount", "-t", "tmpfs", "none", directory.toString()));
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> "millrace.disk-reserve = 0")) {
             Path data = Files.createDirectory(cluster.dataOf(1));
@@ -192,7 +192,7 @@ class HostileEnvironmentTest {
     }
 
     @Test
-    void aBrokerRunsOnIpv6AddressesAndIsFoundByAnAaaaRecord() throws Exception {
+    void brokerRunsOnIpv6AndIsDiscoveredThroughAaaaRecord() throws Exception {
         assumeTrue(NetworkInterface.networkInterfaces()
                 .flatMap(NetworkInterface::inetAddresses)
                 .anyMatch(address -> address instanceof Inet6Address && address.isLoopbackAddress()));
@@ -234,7 +234,7 @@ class HostileEnvironmentTest {
     }
 
     private static void awaitNoProblem(ProcessCluster cluster, String problem) {
-        ProcessCluster.await(problem + " is over", () -> {
+        ProcessCluster.await(problem + " is resolved", () -> {
             String problems = problems(cluster);
             return !problems.isEmpty() && !problems.contains(problem);
         });

@@ -12,13 +12,13 @@ import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker that loses all of its data directory. */
+/** Tests of a broker that loses its whole data directory. */
 @Tag("slow")
 class LostDirectoryTest {
     private static final int RECORDS = 300;
 
     @Test
-    void comesBackWithAnEmptyOneAndGetsEverythingAgain(@TempDir Path directory) throws Exception {
+    void brokerWithEmptyDirectoryRejoinsAndReplicatesEverything(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
             cluster.startAll();
             cluster.administer("topic", "create", "kept", "--partitions", "2", "--replication-factor", "3");
@@ -38,7 +38,7 @@ class LostDirectoryTest {
             awaitVote(cluster, "/api/v1/topics/kept/partitions/1");
             assertThat(Files.readString(cluster.outputOf(2))).contains("__metadata-0~0@2 finds nothing here");
 
-            // Now it is needed: for every majority, of the metadata too.
+            // Broker 2 is now needed for every quorum, including the metadata quorum.
             cluster.kill(3);
             cluster.awaitLeader("kept", 0);
             cluster.awaitLeader("kept", 1);
@@ -53,19 +53,20 @@ class LostDirectoryTest {
     }
 
     /**
-     * First by its own word: a leader that sleeps does not know yet that it has lost anything. Then by the leader's: until that has
-     * made it a voter again, what it may do is of no use.
+     * Waits until broker 2 is a voter again. Its own status is checked first, because a quiesced leader does not know
+     * yet that the disk was lost. The leader's status is checked next, because the broker counts only after the leader
+     * has promoted it.
      */
     private static void awaitVote(ProcessCluster cluster, String groupsPage) {
         awaitPage(
                 cluster,
                 groupsPage,
-                "what broker 2 needs to vote",
+                "that broker 2 has recovered",
                 page -> page.path("replicas").path("2").path("state").asText().equals("RUNNING"));
         awaitPage(
                 cluster,
                 groupsPage,
-                "that broker 2 has a vote",
+                "that broker 2 is a voter",
                 page -> page.path("leader").asInt() == 2
                         || StreamSupport.stream(page.path("peers").spliterator(), false)
                                 .anyMatch(peer -> peer.path("brokerId").asInt() == 2

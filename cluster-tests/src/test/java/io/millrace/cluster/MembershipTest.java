@@ -15,11 +15,11 @@ import org.junit.jupiter.api.io.TempDir;
 @Order(1) // it mostly waits for timeouts, so other tests can use the CPUs meanwhile
 @Tag("slow")
 class MembershipTest {
-    /** Three times as long as the split brain resolver used to wait, and half as long as it waits now. */
+    /** Three times the former timeout of the split brain resolver, and half of the current one. */
     private static final Duration PAUSE = Duration.ofSeconds(15);
 
     @Test
-    void anyMajorityBootstrapsAndAForgottenConfigurationFileDoesNoHarm(@TempDir Path directory) throws Exception {
+    void anyMajorityBootstrapsAndMissingConfigurationDoesNoHarm(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
             cluster.startAll(List.of(2, 3));
             createTopic(cluster, "kept", 2);
@@ -31,7 +31,7 @@ class MembershipTest {
                             .exitCode())
                     .isZero();
 
-            // The lowest broker comes late. It must find the cluster and not bootstrap its own.
+            // The broker with the lowest address starts late. It must join the cluster and not bootstrap its own.
             cluster.start(1);
             cluster.awaitReady(1);
 
@@ -57,14 +57,14 @@ class MembershipTest {
     }
 
     @Test
-    void aPausedBrokerIsNotExpelledAndFindsTheOthersAfterTheyRestart(@TempDir Path directory) throws Exception {
+    void pausedBrokerIsNotRemovedAndRejoinsAfterOthersRestart(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
             cluster.startAll();
             awaitAllTogether(cluster);
             int logged = cluster.log(2).length();
             cluster.pause(1);
             ProcessCluster.await(
-                    "broker 2 misses broker 1", () -> cluster.log(2).indexOf("cannot be reached", logged) >= 0);
+                    "broker 2 reports broker 1 as unreachable", () -> cluster.log(2).indexOf("cannot be reached", logged) >= 0);
             long resumeNanos = System.nanoTime() + PAUSE.toNanos();
             ProcessCluster.await("the pause is over", () -> System.nanoTime() - resumeNanos > 0);
             cluster.resume(1);
@@ -73,7 +73,7 @@ class MembershipTest {
                 assertThat(cluster.log(id)).doesNotContain("has left");
             }
 
-            // The others form the Akka cluster without it, so there are two for a moment.
+            // The others form an Akka cluster without it, so two clusters exist for a moment.
             cluster.pause(1);
             for (int id : List.of(2, 3)) {
                 cluster.kill(id);

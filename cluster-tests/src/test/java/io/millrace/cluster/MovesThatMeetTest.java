@@ -12,18 +12,18 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Several people who want to move the same partition, and a drain that cannot go on: what the commands say. */
+/** Tests of the CLI output for conflicting reassignments of one partition, and for a blocked drain. */
 @Tag("slow")
 class MovesThatMeetTest {
-    /** As slowly as moves may be held back, they take many seconds to copy. */
+    /** Enough data that a reassignment takes many seconds at the lowest throttle. */
     private static final int LINES = 20_000;
 
     private static final String LINE = "x".repeat(1_000) + "\n";
 
     @Test
-    void whoeverComesSecondIsToldAndADrainSaysWhatItWaitsFor(@TempDir Path directory) throws Exception {
+    void conflictingReassignmentIsRejectedAndBlockedDrainReportsReason(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(
-                directory, 4, id -> "millrace { cluster.metadata-voters = [1, 2, 3], move-throttle = 1 MiB }")) {
+                directory, 4, id -> "millrace { cluster.metadata-voters = [1, 2, 3], reassignment.throttle = 1 MiB }")) {
             cluster.startAll();
             succeeds(cluster, "topic", "create", "small", "--partitions", "2", "--replication-factor", "1");
             assertThat(succeeds(cluster, "topic", "reassign", "small", "--replication-factor", "2"))
@@ -36,13 +36,13 @@ class MovesThatMeetTest {
                     .isZero();
 
             succeeds(cluster, "topic", "reassign", "big:0", "--to", "4", "--no-wait");
-            cluster.kill(4); // so that it stays under way
+            cluster.kill(4); // keeps the reassignment in progress
             ProcessCluster.Result second = cluster.administer("topic", "reassign", "big:0", "--to", "2", "--no-wait");
             assertThat(second.exitCode()).isEqualTo(1);
             assertThat(second.err()).contains("big-0 is already moving to 4: cancel that first");
             JsonNode underWay = cluster.page(cluster.awaitController(), "/api/v1/controller")
                     .orElseThrow()
-                    .path("underWay");
+                    .path("inProgress");
             assertThat(underWay.path("count").asInt()).isEqualTo(1);
             assertThat(underWay.at("/moves/0/to/0").asInt()).isEqualTo(4);
             assertThat(underWay.at("/moves/0/cause").asText()).isEqualTo("REQUESTED");
@@ -56,13 +56,13 @@ class MovesThatMeetTest {
 
             Path output = directory.resolve("drain.out");
             Process drain = cluster.spawn(output, "broker", "drain", "3");
-            ProcessCluster.await("the drain has begun", () -> read(output).contains("broker 3: 1 replica left"));
+            ProcessCluster.await("the drain has started", () -> read(output).contains("broker 3: 1 replica left"));
             cluster.kill(3);
-            String waitsFor = "big-0 has no leader: nothing moves until";
-            ProcessCluster.await("the drain says what it waits for", () -> read(directory.resolve("drain.out.err"))
-                    .contains(waitsFor));
+            String blockedReason = "big-0 has no leader: nothing moves until";
+            ProcessCluster.await("the drain reports why it is blocked", () -> read(directory.resolve("drain.out.err"))
+                    .contains(blockedReason));
             assertThat(succeeds(cluster, "cluster", "status"))
-                    .contains("draining: 1 left", "the drain of broker 3 waits: " + waitsFor);
+                    .contains("draining: 1 left", "the drain of broker 3 waits: " + blockedReason);
             cluster.start(3);
             assertThat(ProcessCluster.awaitExit(drain)).isZero();
             assertThat(succeeds(cluster, "broker", "list")).contains("up, drained");

@@ -22,9 +22,9 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.SRVRecord;
 import org.xbill.DNS.Section;
 
-/** DNS over UDP on loopback, with what a test gives it. */
+/** A DNS server for tests, over UDP on loopback. */
 final class NameServer implements AutoCloseable {
-    /** Seconds; brokers ask about as often. */
+    /** The TTL in seconds. Brokers query about once per TTL. */
     private static final long TTL = 1;
 
     private static final int MESSAGE_BYTES_MAX = 4096;
@@ -38,19 +38,19 @@ final class NameServer implements AutoCloseable {
         thread.start();
     }
 
-    /** As {@code akka.io.dns.async-dns.nameservers} wants it. */
+    /** Returns the address in the format of {@code akka.io.dns.async-dns.nameservers}. */
     String address() {
         return "127.0.0.1:" + socket.getLocalPort();
     }
 
-    /** The name has these addresses from now on. */
+    /** Sets the address records of a name. */
     void has(String name, String... addresses) throws IOException {
         Name owner = Name.fromString(name + ".");
         records.put(
                 owner, Arrays.stream(addresses).map(ip -> address(owner, ip)).toList());
     }
 
-    /** The name has a service record for each of these brokers from now on: {@code host:port}. */
+    /** Sets the SRV records of a name, one for each {@code host:port} target. */
     void hasServices(String name, String... targets) throws IOException {
         Name owner = Name.fromString(name + ".");
         records.put(owner, Arrays.stream(targets).map(to -> service(owner, to)).toList());
@@ -112,6 +112,6 @@ final class NameServer implements AutoCloseable {
 
     @Override
     public void close() {
-        socket.close(); // and the thread ends
+        socket.close(); // also terminates the thread
     }
 }

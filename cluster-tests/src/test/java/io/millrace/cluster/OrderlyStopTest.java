@@ -14,13 +14,13 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A broker that is told to stop; it logs JSON, on the console and into a file. */
+/** Tests graceful shutdown of a broker that logs JSON to the console and to a file. */
 @Tag("slow")
 class OrderlyStopTest {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @Test
-    void endsWithExitCodeZeroAndWithoutAnErrorInItsLogOfWhichEveryLineParses(@TempDir Path directory) throws Exception {
+    void exitsWithZeroAndLogsValidJsonWithoutErrors(@TempDir Path directory) throws Exception {
         Path file = directory.resolve("broker.log");
         String logging = "millrace { log-format = json, log-file = \"" + file + "\" }";
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> logging)) {
@@ -36,7 +36,7 @@ class OrderlyStopTest {
                     .noneMatch(line -> line.path("message").asText().contains("has left"))
                     .anyMatch(line -> line.path("partition").asText().equals("__metadata-0")
                             && line.path("term").asInt() > 0);
-            // two threads' lines of one moment may have another order in either
+            // concurrent lines from two threads may be ordered differently in the two outputs
             assertThat(read(file)).containsExactlyInAnyOrderElementsOf(console);
             assertThat(lastMessageOf(console)).isEqualTo("Stopped");
             assertThat(lastMessageOf(read(file))).isEqualTo("Stopped");

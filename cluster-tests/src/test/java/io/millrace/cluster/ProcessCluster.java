@@ -33,20 +33,26 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Brokers 1 to n as processes of their own on loopback, on free ports, with data and logs below one directory. */
+/**
+ * A test cluster of brokers 1 to n. They run as separate processes on free loopback ports, with data and logs in one
+ * directory.
+ */
 public final class ProcessCluster implements AutoCloseable {
-    /** How long a condition may take before the test is broken; generous, since machines are shared. */
+    /** The timeout for any condition. It is generous because build machines are shared. */
     static final Duration PATIENCE = Duration.ofMinutes(3);
 
-    /** Below those of the quickstart, and of embedded clusters: tests of these run meanwhile, and would take the port of a broker that is down. */
+    /**
+     * The port range is below those of the quickstart and of embedded clusters. Their tests run concurrently and could
+     * take the port of a stopped broker.
+     */
     private static final int PORT_MIN = 2_048;
 
     private static final int PORT_MAX = 9_000;
 
-    /** To any cluster of these tests, of which two may begin at the same time. */
+    /** The ports allocated to any cluster in this JVM, because two clusters may start at the same time. */
     private static final Set<Integer> PORTS_GIVEN = ConcurrentHashMap.newKeySet();
 
-    /** They end before the large compiler would have paid for itself; without it they start in less time. */
+    /** Disables the C2 compiler, which does not pay off for short-lived processes and slows their startup. */
     private static final String SHORT_LIVED = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -69,15 +75,20 @@ public final class ProcessCluster implements AutoCloseable {
         this(directory, size, id -> "");
     }
 
-    /** @param more what is to be added to each broker's configuration */
+    /**
+     * Creates the configuration files without starting any broker.
+     *
+     * @param more returns additional configuration for each broker
+     */
     public ProcessCluster(Path directory, int size, IntFunction<String> more) throws IOException {
         this(directory, freePorts(3 * size), id -> "127.0.0.1", more);
     }
 
     /**
-     * With HTTP on one port, and a loopback address for each broker: 127.0.0.1, 127.0.0.2 and so on, which Linux has.
+     * Creates a cluster in which all brokers use the same HTTP port on different loopback addresses: 127.0.0.1,
+     * 127.0.0.2 and so on. Requires Linux.
      *
-     * @param port for HTTP
+     * @param port the HTTP port
      */
     static ProcessCluster onOneHttpPort(Path directory, int size, int port, IntFunction<String> more)
             throws IOException {
@@ -86,7 +97,11 @@ public final class ProcessCluster implements AutoCloseable {
         return new ProcessCluster(directory, ports, id -> "127.0.0." + id, more);
     }
 
-    /** @param ports for HTTP, clients and other brokers */
+    /**
+     * Creates the configuration files.
+     *
+     * @param ports all HTTP ports, then all client ports, then all cluster ports
+     */
     private ProcessCluster(Path directory, int[] ports, IntFunction<String> httpHost, IntFunction<String> more)
             throws IOException {
         this.directory = directory;
@@ -97,14 +112,16 @@ public final class ProcessCluster implements AutoCloseable {
                 .toList();
         this.clientPorts = Arrays.copyOfRange(ports, size, 2 * size);
         this.clusterPorts = Arrays.copyOfRange(ports, 2 * size, 3 * size);
-        // Of two halves of a cluster, the one with the lowest address stays: that of broker 1.
+        // In an even split, the half with the lowest address survives. Sorting gives that address to broker 1.
         Arrays.sort(clusterPorts);
         for (int id = 1; id <= size; id++) {
             Files.writeString(configOf(id), configuration(id));
         }
     }
 
-    /** Below those that systems give to outgoing connections: a broker that is killed must find its port free again. */
+    /**
+     * Returns free ports below the ephemeral range, so that a killed broker finds its port still free when it restarts.
+     */
     public static int[] freePorts(int count) throws IOException {
         Random random = new Random();
         List<ServerSocket> open = new ArrayList<>();
@@ -165,7 +182,10 @@ public final class ProcessCluster implements AutoCloseable {
         return directory.resolve("broker-" + id);
     }
 
-    /** How many replicas of these topics a broker has on its disk; -1 if one went while it was looked at. */
+    /**
+     * Returns the number of replica directories that a broker has for these topics, or -1 if one was deleted during the
+     * listing.
+     */
     public int replicaDirectories(int id, String... topics) {
         String theirs = "(" + String.join("|", topics) + ")-\\d+~\\d+";
         try (Stream<Path> replicas = Files.list(dataOf(id).resolve("replicas"))) {
@@ -181,14 +201,14 @@ public final class ProcessCluster implements AutoCloseable {
         return directory.resolve("broker-" + id + ".out");
     }
 
-    /** Where clients reach each broker, in the order of their ids. */
+    /** Returns the client addresses of the brokers, in id order. */
     public List<String> addresses() {
         return IntStream.range(0, size)
                 .mapToObj(i -> "127.0.0.1:" + clientPorts[i])
                 .toList();
     }
 
-    /** A new one, with the defaults. */
+    /** Returns a new client with default settings. */
     public MillraceClient client() {
         return MillraceClient.builder().bootstrap(String.join(",", addresses())).build();
     }
@@ -197,12 +217,20 @@ public final class ProcessCluster implements AutoCloseable {
         brokers.put(id, spawnBroker(configOf(id), outputOf(id)));
     }
 
-    /** @param javaOptions for its JVM, separated by spaces */
+    /**
+     * Starts a broker with additional JVM options.
+     *
+     * @param javaOptions the options, separated by spaces
+     */
     void start(int id, String javaOptions) throws IOException {
         startThrough(id, List.of(), javaOptions);
     }
 
-    /** @param wrapper a command that executes its arguments, such as {@code env} */
+    /**
+     * Starts a broker through a wrapper command.
+     *
+     * @param wrapper a command that executes its arguments, such as {@code env}
+     */
     void startThrough(int id, List<String> wrapper, String javaOptions) throws IOException {
         ProcessBuilder builder = broker(configOf(id), outputOf(id));
         builder.command().addAll(0, wrapper);
@@ -223,7 +251,7 @@ public final class ProcessCluster implements AutoCloseable {
         ids.forEach(this::awaitReady);
     }
 
-    /** A broker process with any configuration; its output goes to a file. */
+    /** Starts a broker process with the given configuration and appends its output to a file. */
     Process spawnBroker(Path config, Path output, String... more) throws IOException {
         return started(broker(config, output, more));
     }
@@ -242,7 +270,7 @@ public final class ProcessCluster implements AutoCloseable {
         return process;
     }
 
-    /** {@code bin/millrace} with these arguments, on the build that this test belongs to. */
+    /** Returns a process builder for the {@code bin/millrace} of this build. */
     ProcessBuilder millrace(String... arguments) {
         List<String> command = new ArrayList<>();
         command.add(HOME.resolve("bin").resolve("millrace").toString());
@@ -255,7 +283,10 @@ public final class ProcessCluster implements AutoCloseable {
         return builder;
     }
 
-    /** A command that goes on until it is ended; what it prints goes to a file, with what it says of trouble beside it. */
+    /**
+     * Starts a long-running command. Standard output goes to the given file, and standard error to a sibling with the
+     * suffix {@code .err}.
+     */
     public Process spawn(Path output, String... arguments) throws IOException {
         Process process = millrace(arguments)
                 .redirectOutput(output.toFile())
@@ -266,10 +297,10 @@ public final class ProcessCluster implements AutoCloseable {
         return process;
     }
 
-    /** What a finished command left. */
+    /** The exit code and output of a finished command. */
     public record Result(int exitCode, String out, String err) {}
 
-    /** Runs a command to its end. */
+    /** Runs a command to completion in a new process. */
     public Result run(String... arguments) throws IOException, InterruptedException {
         Path out = Files.createTempFile(directory, "out", ".txt");
         Path err = Files.createTempFile(directory, "err", ".txt");
@@ -280,22 +311,25 @@ public final class ProcessCluster implements AutoCloseable {
         others.add(process);
         if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
             throw new AssertionError(
-                    "millrace " + List.of(arguments) + " does not end; stderr: " + Files.readString(err));
+                    "millrace " + List.of(arguments) + " timed out; stderr: " + Files.readString(err));
         }
         return new Result(process.exitValue(), Files.readString(out), Files.readString(err));
     }
 
-    /** The same in this JVM, where only what a command does and says matters: a process takes two seconds to start. */
+    /**
+     * Runs a command in this JVM. Use this when only its effect and output matter, because a process takes two seconds
+     * to start.
+     */
     public Result administer(String... arguments) {
         return Commands.run(String.join(",", addresses()), arguments);
     }
 
-    /** A file with this text, for a command to read. */
+    /** Writes the text to a temporary file, as input for a command. */
     public Path write(String text) throws IOException {
         return Files.writeString(Files.createTempFile(directory, "in", ".txt"), text);
     }
 
-    /** Like {@code kill -9}: no handler runs, nothing is flushed by the process. */
+    /** Kills a broker with SIGKILL, so that no shutdown hook runs and the process flushes nothing. */
     public void kill(int id) throws InterruptedException {
         Process process = Objects.requireNonNull(brokers.remove(id));
         process.destroyForcibly();
@@ -312,7 +346,7 @@ public final class ProcessCluster implements AutoCloseable {
         }
     }
 
-    /** Everything that a broker has logged so far, in all its runs. */
+    /** Returns everything that a broker has logged so far, across restarts. */
     String log(int id) {
         try {
             return Files.readString(outputOf(id));
@@ -321,14 +355,14 @@ public final class ProcessCluster implements AutoCloseable {
         }
     }
 
-    /** Like {@code kill}, SIGTERM: an orderly stop. Returns the exit code. */
+    /** Stops a broker gracefully with SIGTERM and returns its exit code. */
     public int stop(int id) throws InterruptedException {
         Process process = Objects.requireNonNull(brokers.remove(id));
         process.destroy();
         return awaitExit(process);
     }
 
-    /** Stops the process where it stands, until {@link #resume}. */
+    /** Pauses the process with SIGSTOP until {@link #resume} is called. */
     public void pause(int id) throws IOException, InterruptedException {
         signal(id, "STOP");
     }
@@ -337,7 +371,7 @@ public final class ProcessCluster implements AutoCloseable {
         signal(id, "CONT");
     }
 
-    /** To the process that runs now, if one does. */
+    /** Sends a signal to the broker's current process, if it is running. */
     private void signal(int id, String name) throws IOException, InterruptedException {
         Process process = brokers.get(id);
         if (process != null && process.isAlive()) {
@@ -357,7 +391,7 @@ public final class ProcessCluster implements AutoCloseable {
         }
     }
 
-    /** Waits for the end of a process that is expected to end by itself; returns its exit code. */
+    /** Waits for a process to exit and returns its exit code. */
     public static int awaitExit(Process process) throws InterruptedException {
         if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
             throw new AssertionError("still running after " + PATIENCE + ": " + process.info());
@@ -365,12 +399,12 @@ public final class ProcessCluster implements AutoCloseable {
         return process.exitValue();
     }
 
-    /** Where brokers that join this cluster find it, as the value of {@code millrace.cluster.seeds}. */
+    /** Returns the value of {@code millrace.cluster.seeds} for brokers that join this cluster. */
     String seeds() {
         return String.join(",", http);
     }
 
-    /** A broker that was started and not killed or stopped; it may have ended by itself. */
+    /** Returns the process of a broker that was started and not killed or stopped. It may have exited on its own. */
     public Optional<Process> process(int id) {
         return Optional.ofNullable(brokers.get(id));
     }
@@ -384,21 +418,21 @@ public final class ProcessCluster implements AutoCloseable {
             await("broker " + id + " is ready", () -> {
                 brokers.forEach((other, process) -> {
                     if (!process.isAlive()) {
-                        throw new AssertionError("broker " + other + " has ended");
+                        throw new AssertionError("broker " + other + " has exited");
                     }
                 });
                 return get(id, "/ready").map(r -> r.statusCode() == 200).orElse(false);
             });
         } catch (AssertionError e) {
-            String ready = get(id, "/ready").map(HttpResponse::body).orElse("no answer");
+            String ready = get(id, "/ready").map(HttpResponse::body).orElse("no response");
             String logs = brokers.keySet().stream()
                     .map(other -> "--- broker " + other + ":\n" + tail(outputOf(other)))
                     .collect(Collectors.joining("\n"));
-            throw new AssertionError(e.getMessage() + "; /ready says " + ready + "; the logs end:\n" + logs, e);
+            throw new AssertionError(e.getMessage() + "; /ready returned: " + ready + "; last log lines:\n" + logs, e);
         }
     }
 
-    /** The broker on which the controller runs, as any broker says over HTTP. */
+    /** Waits until any broker reports a controller over HTTP, and returns the controller's broker id. */
     public int awaitController() {
         int[] found = new int[1];
         await("there is a controller", () -> {
@@ -415,7 +449,7 @@ public final class ProcessCluster implements AutoCloseable {
         return found[0];
     }
 
-    /** The broker that leads a partition, as the brokers say over HTTP. */
+    /** Waits until a broker reports a running leader for the partition over HTTP, and returns the leader's id. */
     public int awaitLeader(String topic, int partition) {
         int[] found = new int[1];
         await("partition " + topic + "-" + partition + " has a leader", () -> {
@@ -439,12 +473,12 @@ public final class ProcessCluster implements AutoCloseable {
         return Optional.empty();
     }
 
-    /** What a broker says of a partition over HTTP. */
+    /** Returns a broker's HTTP status page for a partition. */
     public Optional<JsonNode> partition(int askedBroker, String topic, int partition) {
         return page(askedBroker, "/api/v1/topics/" + topic + "/partitions/" + partition);
     }
 
-    /** What a broker shows at this path; empty if it shows nothing. */
+    /** Returns a broker's JSON response for the path, or empty if the request fails. */
     Optional<JsonNode> page(int askedBroker, String path) {
         return get(askedBroker, path)
                 .filter(response -> response.statusCode() == 200)
@@ -477,7 +511,7 @@ public final class ProcessCluster implements AutoCloseable {
         long deadline = System.nanoTime() + PATIENCE.toNanos();
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() > deadline) {
-                throw new AssertionError("waited " + PATIENCE + " in vain until " + what);
+                throw new AssertionError("Timed out after " + PATIENCE.toMinutes() + " minutes waiting until " + what);
             }
             java.util.concurrent.locks.LockSupport.parkNanos(50_000_000);
         }
@@ -492,7 +526,7 @@ public final class ProcessCluster implements AutoCloseable {
         }
     }
 
-    /** Ends every process that was started here, and only those. */
+    /** Kills all processes that this cluster started, and no others. */
     @Override
     public void close() {
         for (Process process : others) {

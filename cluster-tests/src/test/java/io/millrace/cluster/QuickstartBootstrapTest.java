@@ -14,8 +14,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The bootstrap addresses that {@code bin/millrace} passes to the CLI after a quickstart. The launcher is real; a shell
- * script replaces {@code java}, so no port is opened. {@code .ci/run} runs the failover line against real brokers.
+ * Tests of the bootstrap addresses that {@code bin/millrace} passes to the CLI after a quickstart. The launcher is
+ * real, but a shell script replaces {@code java}, so no port is opened. {@code .ci/run} runs the failover command
+ * against real brokers.
  */
 class QuickstartBootstrapTest {
     private static final String JAVA =
@@ -28,7 +29,7 @@ class QuickstartBootstrapTest {
                   case "$a" in *,*,*) until [ -f "$JAVA_HOME/${a##*,}.up" ]; do sleep 0.05; done ;; esac
                 done ;;
               *--json) echo '{"highWatermark":0}' ;;
-              *'describe quickstart --bootstrap'*) echo "${!#}" ;;
+              *'describe quickstart --bootstrap-server'*) echo "${!#}" ;;
               *'describe quickstart') echo "${MILLRACE_BOOTSTRAP:-none}" ;;
             esac
             """;
@@ -62,7 +63,7 @@ class QuickstartBootstrapTest {
     }
 
     @Test
-    void theCliUsesAllBrokersOfARunningQuickstart() throws Exception {
+    void cliUsesAllBrokersOfRunningQuickstart() throws Exception {
         List<String> printed = quickstart("user's data", 701);
 
         assertThat(shell(DESCRIBE)).containsExactly(FIRST);
@@ -76,7 +77,7 @@ class QuickstartBootstrapTest {
     }
 
     @Test
-    void stopFindsEveryBrokerAfterTheDirectoryOfOneWasDeleted() throws Exception {
+    void stopFindsRemainingBrokersAfterOneDirectoryIsDeleted() throws Exception {
         shell(
                 "bin/millrace quickstart --data-dir data --brokers 5 --base-port 701 --http-base-port 711 --cluster-base-port 721");
         shell("kill -9 $(cat data/broker-1/broker.pid); rm -r data/broker-1");
@@ -86,7 +87,7 @@ class QuickstartBootstrapTest {
     }
 
     @Test
-    void aSecondQuickstartDoesNotRedirectTheCli() throws Exception {
+    void secondQuickstartDoesNotRedirectCli() throws Exception {
         quickstart("data", 701);
         List<String> printed = quickstart("second-data", 801);
 

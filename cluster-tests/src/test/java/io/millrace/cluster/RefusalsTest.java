@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Brokers that must not start. */
+/** Tests of conditions in which a broker must refuse to start. */
 @Tag("slow")
 class RefusalsTest {
     private static final int REFUSED = 1;
@@ -47,7 +47,7 @@ class RefusalsTest {
     }
 
     @Test
-    void twoProcessesOnOneDataDirectory() throws Exception {
+    void rejectsDataDirectoryInUse() throws Exception {
         Ended second = startExpectingTheEnd("second", cluster.configOf(1), onFreePorts());
 
         assertThat(second.exitCode()).isEqualTo(REFUSED);
@@ -57,7 +57,7 @@ class RefusalsTest {
     }
 
     @Test
-    void anotherBrokersDataDirectory() throws Exception {
+    void rejectsDataDirectoryOfAnotherBroker() throws Exception {
         cluster.kill(1);
         Ended refused = startExpectingTheEnd("renamed", cluster.configOf(1), List.of("-Dmillrace.broker-id=2"));
         cluster.start(1);
@@ -67,7 +67,7 @@ class RefusalsTest {
     }
 
     @Test
-    void aDataDirectoryOfAClusterWithAnotherName() throws Exception {
+    void rejectsDataDirectoryOfAnotherCluster() throws Exception {
         cluster.kill(1);
         Ended refused = startExpectingTheEnd("other", cluster.configOf(1), List.of("-Dmillrace.cluster.name=other"));
         cluster.start(1);
@@ -78,7 +78,7 @@ class RefusalsTest {
     }
 
     @Test
-    void aPortThatIsTaken() throws Exception {
+    void failsIfPortIsInUse() throws Exception {
         try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             Path config = configuration("ported", 5, "[]", "[5]", directory.resolve("ported"));
             Ended refused =
@@ -91,7 +91,7 @@ class RefusalsTest {
     }
 
     @Test
-    void aWrongConfigurationIsReportedWithAllItsMistakes() throws Exception {
+    void reportsAllConfigurationErrors() throws Exception {
         Path config = Files.writeString(
                 directory.resolve("wrong.conf"),
                 """

@@ -19,14 +19,17 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three broker processes whose metadata's log is short: one that lost it gets what the others have trimmed away. */
+/**
+ * Checks with three broker processes and a small metadata log that a broker that has lost this log recovers from a
+ * snapshot.
+ */
 @Tag("slow")
 class TrimmedMetadataTest {
-    /** More than enough for a log that may have 4 KiB. */
+    /** More than enough changes to exceed a 4 KiB log. */
     private static final int CHANGES = 30;
 
     @Test
-    void aBrokerWithoutItsLogOfTheMetadataGetsASnapshotAndTheRest(@TempDir Path directory) throws Exception {
+    void brokerWithoutMetadataLogReceivesSnapshotAndLaterEntries(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster =
                 new ProcessCluster(directory, 3, id -> "millrace.cluster.metadata-log-size = 4 KiB\n")) {
             cluster.startAll();
@@ -41,7 +44,7 @@ class TrimmedMetadataTest {
             }
             for (int id = 1; id <= 3; id++) {
                 Path log = metadataLogOf(cluster, id);
-                ProcessCluster.await("the log in " + log + " is trimmed", () -> isTrimmed(log));
+                ProcessCluster.await("the prefix of the log in " + log + " is truncated", () -> isTrimmed(log));
             }
 
             cluster.kill(3);

@@ -1,6 +1,7 @@
 /**
- * Tests with real processes: brokers as {@code bin/millrace broker start} starts them, clients as {@code bin/millrace} commands, killed
- * with {@code SIGKILL}. What they wait for is a condition, never a time; what they bound is only how long a broken build hangs.
+ * Tests with real processes. Brokers are started with {@code bin/millrace broker start} and killed with
+ * {@code SIGKILL}, and clients are {@code bin/millrace} commands. The tests wait for conditions and never for a fixed
+ * time. Their timeouts only limit how long a broken build hangs.
  */
 @org.jspecify.annotations.NullMarked
 package io.millrace.cluster;

@@ -7,9 +7,9 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Which registered brokers have been away, and for how long, as this controller has seen it: a new one begins to count anew. Time in
- * which nobody looked does not count for more than {@link #STEP_MILLIS_MAX}, be it that the controller stood still or that its clock
- * jumped: replicas are not given up for that.
+ * Tracks how long each registered broker has been down, as observed by this controller. A new controller starts
+ * counting from zero. A gap between two updates counts as at most {@link #STEP_MILLIS_MAX}, so that a controller pause
+ * or a clock jump does not cause replicas to be replaced.
  */
 final class AbsentBrokers {
     static final long STEP_MILLIS_MAX = 5_000;
@@ -17,7 +17,7 @@ final class AbsentBrokers {
     private final Map<Integer, Long> awayMillis = new HashMap<>();
     private long lookedAtMillis = Long.MAX_VALUE;
 
-    /** To be called again and again. */
+    /** Updates the downtimes. Must be called periodically. */
     void look(Set<Integer> registered, Set<Integer> alive, long nowMillis) {
         long step = Math.max(0, Math.min(STEP_MILLIS_MAX, nowMillis - lookedAtMillis));
         lookedAtMillis = nowMillis;

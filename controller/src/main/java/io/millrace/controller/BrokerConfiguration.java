@@ -4,21 +4,21 @@ import io.millrace.controller.metadata.DynamicSettings;
 import java.util.Map;
 import java.util.Optional;
 
-/** The configuration of the broker that a controller runs on: what it means, and which of it can be changed. */
+/** The configuration of the broker that the controller runs on, and the validation of dynamic changes to it. */
 public interface BrokerConfiguration {
-    /** What the controller is to go by now; it may be something else the next time. */
+    /** Returns the controller's current settings, which may change between calls. */
     ControllerSettings controller();
 
-    /** Why a setting of this name cannot be changed while brokers run; empty if it can. */
+    /** Returns why this setting cannot be changed at runtime, or empty if it can. */
     Optional<String> problemWithName(String name);
 
-    /** Whether it is the broker on which the controller runs that goes by a setting, whichever that is. */
+    /** Returns whether the setting is read only by the broker that currently runs the controller. */
     boolean isOfController(String name);
 
     /**
-     * Why a broker cannot have these, over what it was started with; empty if it can.
+     * Returns why these overrides are invalid on top of a broker's startup configuration, or empty if they are valid.
      *
-     * @param settings all that it would have, as {@link DynamicSettings#of} tells them
+     * @param settings all of a broker's overrides, as returned by {@link DynamicSettings#of}
      */
     Optional<String> problemWith(Map<String, String> settings);
 }

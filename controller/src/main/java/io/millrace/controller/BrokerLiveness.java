@@ -22,16 +22,17 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Which brokers this broker can reach, by Akka Cluster: the members that are Up and reachable, told apart by their role
- * {@code broker-<id>}. One actor writes it, from the cluster's events; anyone reads it, from any thread.
+ * The brokers that this broker can reach according to Akka Cluster: the members that are Up and reachable, identified
+ * by their role {@code broker-<id>}. One actor updates it from cluster events; any thread may read it.
  *
- * <p>Reachability and not membership alone: a killed broker is unreachable within seconds, but removed only after the split
- * brain resolver was sure. This helps to do the right thing soon; that nothing wrong is done, is Raft's business.
+ * <p>It uses reachability rather than membership alone, because a killed broker becomes unreachable within seconds but
+ * is removed only after the split brain resolver has decided. This affects only how quickly the cluster reacts. Safety
+ * comes from Raft.
  */
 public final class BrokerLiveness {
     private volatile LiveBrokers live = LiveBrokers.NONE;
 
-    /** How {@link LiveBrokers} names this node. */
+    /** Returns this node's address as it appears in {@link LiveBrokers}. */
     public static String addressOf(ActorSystem<?> system) {
         return addressOf(Cluster.get(system).selfMember().uniqueAddress());
     }
@@ -52,7 +53,7 @@ public final class BrokerLiveness {
         live = next;
     }
 
-    /** What keeps it up to date: spawn it once. */
+    /** Returns the behavior that keeps this object up to date. Spawn it once. */
     public Behavior<ClusterEvent.ClusterDomainEvent> tracker() {
         return Behaviors.setup(context -> {
             LocalReachability.subscribe(context);
@@ -60,7 +61,7 @@ public final class BrokerLiveness {
         });
     }
 
-    /** The cluster first tells what is, as if it all had happened just now. */
+    /** Applies cluster events. Akka first replays the current state as events. */
     private static final class Tracker extends AbstractBehavior<ClusterEvent.ClusterDomainEvent> {
         private final BrokerLiveness published;
         private final Map<UniqueAddress, Member> members = new HashMap<>();

@@ -243,7 +243,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     // Requests and decisions
 
     private Behavior<ControllerCommand> onRequest(ControllerCommand.Request request) {
-        if (epochClaim.phase() == EpochClaim.Phase.DEPOSED) {
+        if (epochClaim.phase() == EpochClaim.Phase.FENCED) {
             requests.reject(request, SUPERSEDED);
         } else if (requests.offer(request)) {
             decideNext();
@@ -465,7 +465,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                         epochClaim.epoch(),
                         epochClaim.activeSince(),
                         requests.waitingCount(),
-                        load.withoutLeader(),
+                        load.offlinePartitions(),
                         load.underReplicated(),
                         leaders.state(),
                         replicaBalance.state(view.current()),

@@ -13,13 +13,13 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * What any broker asks of the {@link Controller}. Each is answered by one {@link ControllerReply}, at the latest
- * {@code timeoutMillis} after it arrived, unless the controller's broker dies first: then nothing is known of it, and
- * the asker's own time limit must speak.
+ * A request from any broker to the {@link Controller}. Each gets one {@link ControllerReply} within
+ * {@code timeoutMillis} of its arrival. If the controller's broker dies first, there is no reply and the caller must
+ * rely on its own timeout.
  */
 public sealed interface ControllerCommand extends ControlMessage {
 
-    /** One that changes the metadata. */
+    /** A command that changes the metadata. */
     sealed interface Request extends ControllerCommand {
         long timeoutMillis();
 
@@ -27,15 +27,16 @@ public sealed interface ControllerCommand extends ControlMessage {
     }
 
     /**
-     * Answers: {@link ControllerReply.TopicCreated}, {@link ControllerReply.InvalidTopicName},
+     * Creates a topic. Replies: {@link ControllerReply.TopicCreated}, {@link ControllerReply.InvalidTopicName},
      * {@link ControllerReply.InvalidPartitions}, {@link ControllerReply.InvalidReplicationFactor},
-     * {@link ControllerReply.InvalidAssignment}, {@link ControllerReply.InvalidTopicSettings}, {@link ControllerReply.TopicExists},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * {@link ControllerReply.InvalidAssignment}, {@link ControllerReply.InvalidTopicSettings},
+     * {@link ControllerReply.TopicExists}, {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
      *
-     * @param partitions 0: as many as the assignment has
-     * @param replicationFactor 0: the assignment's; without one the usual, or as many as there are brokers
-     * @param assignment the brokers that shall hold each partition, the preferred leader first; none: the controller chooses
-     * @param settings of its own; see {@link io.millrace.controller.metadata.TopicSettings}
+     * @param partitions 0 to take the count from the assignment
+     * @param replicationFactor 0 to take it from the assignment, or without one to use the default, capped at the
+     *     number of brokers
+     * @param assignment the brokers for each partition, the preferred leader first; empty to let the controller choose
+     * @param settings the topic's overrides; see {@link io.millrace.controller.metadata.TopicSettings}
      */
     @SerialName("controller.create-topic")
     record CreateTopic(
@@ -54,15 +55,16 @@ public sealed interface ControllerCommand extends ControlMessage {
     }
 
     /**
-     * Answers: {@link ControllerReply.TopicAltered}, also if nothing had to be changed, {@link ControllerReply.UnknownTopic},
-     * {@link ControllerReply.InvalidTopicSettings}, {@link ControllerReply.InvalidRequest}, {@link ControllerReply.InvalidPartitions},
-     * {@link ControllerReply.InvalidReplicationFactor}, {@link ControllerReply.InvalidAssignment}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
+     * Changes a topic's settings or adds partitions. Replies: {@link ControllerReply.TopicAltered} (also if nothing
+     * changed), {@link ControllerReply.UnknownTopic}, {@link ControllerReply.InvalidTopicSettings},
+     * {@link ControllerReply.InvalidRequest}, {@link ControllerReply.InvalidPartitions},
+     * {@link ControllerReply.InvalidReplicationFactor}, {@link ControllerReply.InvalidAssignment},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
      *
-     * @param settings to be other than they are
-     * @param reset settings to be the default again
-     * @param partitions how many there shall be; 0: as many as there are
-     * @param assignment the brokers that shall hold each partition that is added; none: the controller chooses
+     * @param settings the settings to change
+     * @param reset the settings to reset to their defaults
+     * @param partitions the new partition count; 0 to keep it
+     * @param assignment the brokers for each added partition; empty to let the controller choose
      */
     @SerialName("controller.alter-topic")
     record AlterTopic(
@@ -82,33 +84,33 @@ public sealed interface ControllerCommand extends ControlMessage {
     }
 
     /**
-     * Answers: {@link ControllerReply.TopicDeleted}, {@link ControllerReply.UnknownTopic},
+     * Deletes a topic. Replies: {@link ControllerReply.TopicDeleted}, {@link ControllerReply.UnknownTopic},
      * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
      *
-     * @param idMax one with a higher id is another one of that name, made since, and stays; 0: whichever there is
+     * @param idMax the highest topic id to delete, which protects a topic recreated under the same name; 0 for any id
      */
     @SerialName("controller.delete-topic")
     record DeleteTopic(String name, long idMax, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
 
     /**
-     * A broker needs producer ids to give away. Answers: {@link ControllerReply.ProducerIdsAllocated},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown} (then ask again: ids may be lost, but
-     * never given twice).
+     * Allocates a block of producer ids to a broker. Replies: {@link ControllerReply.ProducerIdsAllocated},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}. Retrying is safe: ids may be skipped
+     * but are never allocated twice.
      */
     @SerialName("controller.allocate-producer-ids")
     record AllocateProducerIds(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo)
             implements Request {}
 
     /**
-     * A broker introduces itself, at each start. Answers: {@link ControllerReply.BrokerRegistered},
+     * Registers a broker. Sent at every start. Replies: {@link ControllerReply.BrokerRegistered},
      * {@link ControllerReply.InvalidRequest}, {@link ControllerReply.WrongCluster},
      * {@link ControllerReply.BrokerIdTaken}, {@link ControllerReply.Unavailable},
      * {@link ControllerReply.OutcomeUnknown}.
      *
-     * @param clusterId the cluster that its data belongs to; empty if it has none yet
-     * @param registeredBefore whether its data directory has ever been registered, and so may hold replicas
-     * @param memberAddress its own, by {@link BrokerLiveness#addressOf}
+     * @param clusterId the cluster that the broker's data belongs to; empty if it has no data yet
+     * @param registeredBefore whether its data directory has been registered before, and so may hold replicas
+     * @param memberAddress its address, from {@link BrokerLiveness#addressOf}
      */
     @SerialName("controller.register-broker")
     record RegisterBroker(
@@ -120,13 +122,14 @@ public sealed interface ControllerCommand extends ControlMessage {
             ActorRef<ControllerReply> replyTo)
             implements Request {}
 
-    /** What a broker leads, every few seconds. Not answered. */
+    /** Reports the load of the partitions that a broker leads. Sent every few seconds, without a reply. */
     @SerialName("controller.report-load")
     record ReportLoad(BrokerLoad load) implements ControllerCommand {}
 
     /**
-     * Get a partition led by that broker. Answers: {@link ControllerReply.LeaderTransferred}, {@link ControllerReply.LeaderNotTransferred},
-     * {@link ControllerReply.UnknownTopic}, {@link ControllerReply.UnknownPartition}, {@link ControllerReply.UnknownBroker},
+     * Transfers a partition's leadership to a broker. Replies: {@link ControllerReply.LeaderTransferred},
+     * {@link ControllerReply.LeaderNotTransferred}, {@link ControllerReply.UnknownTopic},
+     * {@link ControllerReply.UnknownPartition}, {@link ControllerReply.UnknownBroker},
      * {@link ControllerReply.Unavailable}.
      */
     @SerialName("controller.transfer-leader")
@@ -134,36 +137,39 @@ public sealed interface ControllerCommand extends ControlMessage {
             implements ControllerCommand {}
 
     /**
-     * Make leaders as even as they can be. Answers: {@link ControllerReply.LeadersPlanned}, at once,
+     * Balances leadership across brokers. Replies immediately: {@link ControllerReply.LeadersPlanned},
      * {@link ControllerReply.Unavailable}.
      *
-     * @param dryRun only tell what would be done
+     * @param dryRun only report the plan
      */
     @SerialName("controller.rebalance-leaders")
     record RebalanceLeaders(boolean dryRun, ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
 
     /**
-     * Make what brokers carry in replicas as even as it can be, by moves that go on for as long as it takes. Answers: {@link
-     * ControllerReply.ReplicasPlanned}, {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * Balances replicas across brokers with reassignments that continue in the background. Replies:
+     * {@link ControllerReply.ReplicasPlanned}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
      */
     @SerialName("controller.rebalance-replicas")
     record RebalanceReplicas(Mode mode, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {
         public enum Mode {
             BEGIN,
-            /** Only tell what would be done, at once. */
+            /** Only report the plan, immediately. */
             DRY_RUN,
-            /** Begin nothing more, and undo what is under way. */
+            /** Start no more reassignments, and cancel those in progress. */
             STOP
         }
     }
 
     /**
-     * Partitions are to be on other brokers. Answers: {@link ControllerReply.MovePlan}, {@link ControllerReply.UnknownTopic},
-     * {@link ControllerReply.UnknownPartition}, {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * Reassigns partitions to other brokers. Replies: {@link ControllerReply.MovePlan},
+     * {@link ControllerReply.UnknownTopic}, {@link ControllerReply.UnknownPartition},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
      *
-     * @param replace also partitions that are under way to other brokers; else the request is refused
-     * @param dryRun only say what would be moved
+     * @param replace whether to replace reassignments in progress that have another target; otherwise the request is
+     *     rejected
+     * @param dryRun only report the plan
      */
     @SerialName("controller.reassign-partitions")
     record ReassignPartitions(
@@ -179,11 +185,12 @@ public sealed interface ControllerCommand extends ControlMessage {
     }
 
     /**
-     * Each partition of a topic shall have so many replicas; where, the controller chooses. Answers: as {@link ReassignPartitions}, and
-     * {@link ControllerReply.InvalidReplicationFactor}.
+     * Changes a topic's replication factor. The controller chooses the brokers. Replies: those of
+     * {@link ReassignPartitions}, and {@link ControllerReply.InvalidReplicationFactor}.
      *
-     * @param replace also partitions that are under way to other brokers; else the request is refused
-     * @param dryRun only say what would be moved
+     * @param replace whether to replace reassignments in progress that have another target; otherwise the request is
+     *     rejected
+     * @param dryRun only report the plan
      */
     @SerialName("controller.set-replication-factor")
     record SetReplicationFactor(
@@ -195,7 +202,7 @@ public sealed interface ControllerCommand extends ControlMessage {
             ActorRef<ControllerReply> replyTo)
             implements Request {}
 
-    /** @param brokers that shall hold it, the preferred leader first; none: those that do, and what is under way is undone */
+    /** @param brokers the target replicas, the preferred leader first; empty to cancel a reassignment in progress */
     record Destination(String topic, int partition, List<Integer> brokers) {
         public Destination {
             brokers = List.copyOf(brokers);
@@ -203,10 +210,11 @@ public sealed interface ControllerCommand extends ControlMessage {
     }
 
     /**
-     * A broker is to be drained, or not any more. Answers: {@link ControllerReply.MovePlan}, {@link ControllerReply.UnknownBroker},
-     * {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * Starts or stops draining a broker. Replies: {@link ControllerReply.MovePlan},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
      *
-     * @param dryRun only say what would be moved
+     * @param dryRun only report the plan
      */
     @SerialName("controller.set-broker-state")
     record SetBrokerState(
@@ -214,7 +222,7 @@ public sealed interface ControllerCommand extends ControlMessage {
             implements Request {}
 
     /**
-     * A broker that is drained and stopped leaves for good. Answers: {@link ControllerReply.Changed},
+     * Permanently removes a drained and stopped broker. Replies: {@link ControllerReply.Changed},
      * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
      * {@link ControllerReply.OutcomeUnknown}.
      */
@@ -223,8 +231,9 @@ public sealed interface ControllerCommand extends ControlMessage {
 
     /**
      * Adds a broker to the metadata voters, or removes it. The reply comes when the new target is committed. Replies:
-     * {@link ControllerReply.Changed}, {@link ControllerReply.UnknownBroker}, {@link ControllerReply.VoterChangeRefused},
-     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * {@link ControllerReply.Changed}, {@link ControllerReply.UnknownBroker},
+     * {@link ControllerReply.VoterChangeRefused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
      *
      * @param voter whether the broker should vote
      */
@@ -233,13 +242,13 @@ public sealed interface ControllerCommand extends ControlMessage {
             implements Request {}
 
     /**
-     * Settings of one broker, or of all, that change while they run. Answers: {@link ControllerReply.Changed}, of so many brokers,
-     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.InvalidBrokerSettings}, {@link ControllerReply.Unavailable},
-     * {@link ControllerReply.OutcomeUnknown}.
+     * Changes the dynamic settings of one broker or of all brokers. Replies: {@link ControllerReply.Changed} (with the
+     * number of brokers), {@link ControllerReply.UnknownBroker}, {@link ControllerReply.InvalidBrokerSettings},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
      *
-     * @param brokerId whose; empty: of all that have none of their own
-     * @param settings to be other than they are, by their keys below {@code millrace}
-     * @param reset settings that are not to be given any more
+     * @param brokerId the broker to change; empty for the cluster-wide defaults
+     * @param settings the settings to change, with keys relative to {@code millrace}
+     * @param reset the overrides to remove
      */
     @SerialName("controller.alter-broker-settings")
     record AlterBrokerSettings(
@@ -256,8 +265,8 @@ public sealed interface ControllerCommand extends ControlMessage {
     }
 
     /**
-     * The replicas of a broker that lead these partitions say that they are where they were to go. Answers:
-     * {@link ControllerReply.Changed}, {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     * Reports reassignments that the leaders on a broker have completed. Replies: {@link ControllerReply.Changed},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
      */
     @SerialName("controller.complete-reassignments")
     record CompleteReassignments(
@@ -269,25 +278,27 @@ public sealed interface ControllerCommand extends ControlMessage {
     }
 
     /**
-     * Whether a request that has been without an answer for a while is still with the controller. Answered at once by
-     * {@link ControllerReply.NoSuchRequest} if it is not, and else not at all.
+     * Checks whether the controller is still working on a slow request. If not, it replies immediately with
+     * {@link ControllerReply.NoSuchRequest}. Otherwise there is no reply.
      *
-     * @param request by where it is to be answered to
+     * @param request the {@code replyTo} of the request
      */
     @SerialName("controller.find-request")
     record FindRequest(ActorRef<ControllerReply> request, ActorRef<ControllerReply> replyTo)
             implements ControllerCommand {}
 
-    /** Answered by {@link ControllerReply.Description}, at once. */
+    /** Requests an immediate {@link ControllerReply.Description}. */
     @SerialName("controller.describe-controller")
     record DescribeController(ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
 
-    /** The singleton moves to another broker: answer everybody and end. */
+    /**
+     * Makes the controller reply to all pending requests and stop, because the singleton is moving to another broker.
+     */
     @SerialName("controller.stop")
     enum Stop implements ControllerCommand {
         INSTANCE
     }
 
-    /** Only the actor says these to itself. */
+    /** Messages that only the actor sends to itself. */
     non-sealed interface Internal extends ControllerCommand {}
 }

@@ -27,12 +27,11 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * What the controller does about a request, given what it knows: pure. Here everything is checked that a user can get
- * wrong, and everything that depends on the moment or on settings; the state machine checks again only what it needs to
- * stay sane.
+ * The controller's decision logic, as pure functions of a request and the current state. It validates all user input
+ * and everything that depends on timing or settings. The state machine rechecks only its own invariants.
  */
 final class ControllerDecisions {
-    /** What the public API promises to whoever does not say. */
+    /** The default that the public API documents. */
     private static final int REPLICATION_FACTOR_USUAL = 3;
 
     private final int partitionsPerTopicMax;
@@ -53,7 +52,7 @@ final class ControllerDecisions {
                 metadata, live.ids(), configuration.controller().moves().quorumSize());
     }
 
-    /** @param weights asked for what partitions weigh if that matters: to know it takes a look at all of them */
+    /** @param weights supplies the partition weights; called only when needed, because it scans all partitions */
     ControllerResult decide(
             ControllerCommand.Request request,
             ClusterMetadata metadata,
@@ -96,7 +95,7 @@ final class ControllerDecisions {
             QuorumPlanner planner = quorumPlanner(metadata, live);
             return set.voter() ? planner.add(set.brokerId()) : planner.remove(set.brokerId());
         }
-        throw new IllegalStateException("no decision about " + request);
+        throw new IllegalStateException("Unhandled request: " + request);
     }
 
     private ControllerResult createTopic(
@@ -104,7 +103,7 @@ final class ControllerDecisions {
             ClusterMetadata metadata,
             LiveBrokers live,
             Supplier<ReplicaWeights> weights) {
-        // Of the internal ones, brokers ask for this; users are refused at the front door.
+        // Only brokers request the internal topic. The API layer rejects such requests from users.
         Optional<String> problem = request.name().equals(TopicName.GROUPS)
                 ? Optional.empty()
                 : TopicName.problemWithCreating(request.name());
@@ -128,8 +127,7 @@ final class ControllerDecisions {
         if (request.name().length() > TopicName.NEW_LENGTH_MAX) {
             return new Respond(new ControllerReply.InvalidTopicName(
                     request.name(),
-                    "the name of a new topic has at most " + TopicName.NEW_LENGTH_MAX + " characters, this one has "
-                            + request.name().length()));
+                    "the name has " + request.name().length() + " characters; a new topic's name may have at most " + TopicName.NEW_LENGTH_MAX));
         }
         NavigableSet<Integer> candidates = ReplicaMoves.candidates(metadata, live.ids());
         int usual = named.isEmpty()
@@ -159,14 +157,14 @@ final class ControllerDecisions {
     private static Optional<ControllerReply> refusal(int replicationFactor, NavigableSet<Integer> candidates) {
         if (replicationFactor >= 0 && candidates.isEmpty()) {
             return Optional.of(
-                    new ControllerReply.Unavailable("no registered broker can be reached that is not drained"));
+                    new ControllerReply.Unavailable("all registered brokers are unreachable or draining"));
         }
         return replicationFactor < 0 || replicationFactor > candidates.size()
                 ? Optional.of(new ControllerReply.InvalidReplicationFactor(replicationFactor, candidates.size()))
                 : Optional.empty();
     }
 
-    /** Not on full disks, if there are enough others. */
+    /** Places new partitions, avoiding brokers with full disks if there are enough others. */
     private static List<List<Integer>> place(
             ClusterMetadata metadata, LiveBrokers live, ReplicaWeights weights, int partitions, int replicationFactor) {
         NavigableSet<Integer> candidates = ReplicaMoves.candidates(metadata, live.ids());
@@ -203,12 +201,10 @@ final class ControllerDecisions {
         int added = partitions - topic.partitionCount();
         if (added < 0 && !request.assignment().isEmpty()) {
             return new Respond(
-                    new ControllerReply.InvalidAssignment("brokers are named for new partitions, which begin with "
-                            + topic.partitionCount() + "; those that there are can be reassigned"));
+                    new ControllerReply.InvalidAssignment("an assignment applies only to new partitions, which start at " + topic.partitionCount() + "; reassign existing partitions instead"));
         }
         if (added < 0) {
-            return new Respond(new ControllerReply.InvalidRequest("topic " + topic.name() + " has "
-                    + topic.partitionCount() + " partitions, and cannot have less: " + partitions));
+            return new Respond(new ControllerReply.InvalidRequest("topic " + topic.name() + " has " + topic.partitionCount() + " partitions and cannot be reduced to " + partitions));
         }
         int replicationFactor = topic.replicationFactorWanted();
         int fewest = added == 0 ? topic.replicasMin() : Math.min(topic.replicasMin(), replicationFactor);
@@ -265,20 +261,16 @@ final class ControllerDecisions {
         }
         Optional<BrokerRegistration> registered = metadata.broker(broker.brokerId());
         if (registered.isPresent() && !registered.get().directoryId().equals(broker.directoryId())) {
-            // The same id with other data: a new disk, or two brokers configured alike. In the latter case the one that
-            // is registered is, normally, alive.
+            // The same id with a different data directory means a new disk, or two brokers with the same configuration.
+            // In the second case the registered broker is normally alive.
             SortedSet<String> others = live.othersNamed(broker.brokerId(), request.memberAddress());
             if (!others.isEmpty()) {
                 return new Respond(new ControllerReply.BrokerIdTaken(broker.brokerId(), others.first()));
             }
             if (request.registeredBefore()) {
-                // It has been here, and another has taken its place since: what it remembers is not all that was
-                // promised in its name. A new one has no such memories, and its replicas begin without a vote.
-                return new Respond(new ControllerReply.InvalidRequest("broker " + broker.brokerId()
-                        + " has gone on with data directory "
-                        + registered.get().directoryId()
-                        + " and came back with an older one, " + broker.directoryId()
-                        + ": bring that one back, or let it begin with an empty directory"));
+                // This directory was replaced by a newer one, so it lacks votes and entries that this broker id has
+                // acknowledged since. An empty directory is safe, because its replicas start without a vote.
+                return new Respond(new ControllerReply.InvalidRequest("broker " + broker.brokerId() + " is registered with data directory " + registered.get().directoryId() + " but started with an older one, " + broker.directoryId() + "; restore the registered directory or start with an empty one"));
             }
         }
         if (registered.equals(Optional.of(broker))) {
@@ -325,10 +317,10 @@ final class ControllerDecisions {
                 .sorted()
                 .filter(configuration::isOfController)
                 .findFirst()
-                .map(name -> name + " is of the controller, which any broker may come to run: set it for all of them");
+                .map(name -> name + " is a controller setting, and any broker can become the controller; set it for all brokers");
     }
 
-    /** Told again and again, so most often there is nothing left to do. */
+    /** Handles completion reports. They are sent repeatedly, so most are already applied. */
     private static ControllerResult completeReassignments(
             ControllerCommand.CompleteReassignments request, ClusterMetadata metadata) {
         List<MetadataCommand.PartitionReassigned> open =
@@ -338,7 +330,7 @@ final class ControllerDecisions {
                 : new Submit(new MetadataCommand.CompleteReassignments(metadata.controllerEpoch(), open));
     }
 
-    /** What to tell the asker about a command that was applied. */
+    /** Returns the reply for a command that was applied. */
     static ControllerReply replyFor(MetadataResult result, long index) {
         if (result instanceof MetadataResult.TopicCreated created) {
             return new ControllerReply.TopicCreated(created.topic(), index);
@@ -378,8 +370,8 @@ final class ControllerDecisions {
             return new ControllerReply.Unavailable("superseded by the controller of epoch " + stale.currentEpoch());
         }
         if (result instanceof MetadataResult.Claimed claimed) {
-            throw new IllegalStateException("nobody asked for " + claimed);
+            throw new IllegalStateException("Unexpected result: " + claimed);
         }
-        throw new IllegalStateException("no reply for " + result);
+        throw new IllegalStateException("Unhandled result: " + result);
     }
 }

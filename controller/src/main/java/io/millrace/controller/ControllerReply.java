@@ -12,24 +12,24 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.Optional;
 
-/** How the {@link Controller} answers a {@link ControllerCommand}. */
+/** The {@link Controller}'s reply to a {@link ControllerCommand}. */
 public sealed interface ControllerReply extends ControlMessage {
 
-    /** What it says has become part of the metadata. */
+    /** A reply for a change that is committed to the metadata. */
     sealed interface Committed extends ControllerReply {
-        /** The log entry that made it true: a broker that has applied it knows. */
+        /** Returns the index of the metadata entry with the change. A broker that has applied this index sees it. */
         long metadataIndex();
     }
 
-    /** Done, or what would be: replicas move. */
+    /** The reassignments that were started or, in a dry run, would be. */
     sealed interface Plan extends Committed {
         List<ReplicaMove> moves();
 
-        /** The same, made true by that entry. */
+        /** Returns a copy with the given metadata index. */
         Plan at(long index);
     }
 
-    // Done.
+    // Success
 
     @SerialName("controller-reply.topic-created")
     record TopicCreated(TopicMetadata topic, long metadataIndex) implements Committed {}
@@ -43,19 +43,19 @@ public sealed interface ControllerReply extends ControlMessage {
     @SerialName("controller-reply.broker-registered")
     record BrokerRegistered(String clusterId, long metadataIndex) implements Committed {}
 
-    /** The ids from {@code firstId} on, {@code count} of them, are the asker's alone. */
+    /** The caller has exclusive use of {@code count} ids starting at {@code firstId}. */
     @SerialName("controller-reply.producer-ids-allocated")
     record ProducerIdsAllocated(long firstId, int count, long metadataIndex) implements Committed {}
 
-    /** That broker leads, or is about to. */
+    /** The broker is the leader, or about to be. */
     @SerialName("controller-reply.leader-transferred")
     record LeaderTransferred(String topic, int partition, int brokerId) implements ControllerReply {}
 
     /**
-     * These moves are begun, or, in a dry run, would be.
+     * The leadership transfers that were started or, in a dry run, would be.
      *
-     * @param carried what each broker carries before, the mean being 1
-     * @param carriedAfter and afterwards
+     * @param carried each broker's load before the transfers, relative to a mean of 1
+     * @param carriedAfter each broker's load afterwards
      */
     @SerialName("controller-reply.leaders-planned")
     record LeadersPlanned(
@@ -67,12 +67,12 @@ public sealed interface ControllerReply extends ControlMessage {
     }
 
     /**
-     * These moves will be made, or, in a dry run, would be.
+     * The reassignments that will run or, in a dry run, would run.
      *
-     * @param before what each broker has, of those that may have replicas
-     * @param after all moves
-     * @param advised whether brokers differ so much that it is worth doing
-     * @param underWay whether it is being done
+     * @param before the current share of each broker that may host replicas
+     * @param after the shares after all reassignments
+     * @param advised whether the imbalance is large enough to be worth fixing
+     * @param underWay whether a rebalance is in progress
      */
     @SerialName("controller-reply.replicas-planned")
     record ReplicasPlanned(
@@ -93,23 +93,24 @@ public sealed interface ControllerReply extends ControlMessage {
         }
     }
 
-    /** So many partitions or brokers are not what they were. */
+    /** The number of partitions or brokers that changed. */
     @SerialName("controller-reply.changed")
     record Changed(int count, long metadataIndex) implements Committed {}
 
     /**
-     * The controller as it stands now.
+     * The current status of the controller.
      *
-     * @param brokerId where it runs
-     * @param phase {@code CLAIMING}, {@code RULING} or {@code DEPOSED}
-     * @param epoch its own, the last one if it was deposed; 0 before it has ruled
-     * @param since it rules; empty if it does not
-     * @param waiting requests
-     * @param withoutLeader partitions that nobody says to lead, by the latest reports of the brokers, which are some seconds old
-     * @param underReplicated partitions whose leader says that another replica lacks something, or is away, and those without leader; as old
-     * @param leaderBalance whether leaders are even enough, or what is done about it, in words
-     * @param replicaBalance the same of replicas
-     * @param decisions the last ones, the latest first
+     * @param brokerId the broker it runs on
+     * @param phase {@code CLAIMING}, {@code ACTIVE} or {@code FENCED}
+     * @param epoch its epoch, or its last one if it was deposed; 0 before it first became active
+     * @param since when it became active; empty if it is not active
+     * @param waiting the number of queued requests
+     * @param offlinePartitions the partitions that no broker reports leading; the reports are a few seconds old
+     * @param underReplicated the partitions with a lagging or unreachable replica, plus those without a leader, from
+     *     the same reports
+     * @param leaderBalance a human-readable status of leader balancing
+     * @param replicaBalance a human-readable status of replica balancing
+     * @param decisions the recent decisions, newest first
      */
     @SerialName("controller-reply.description")
     record Description(
@@ -118,7 +119,7 @@ public sealed interface ControllerReply extends ControlMessage {
             long epoch,
             Optional<Instant> since,
             int waiting,
-            int withoutLeader,
+            int offlinePartitions,
             int underReplicated,
             String leaderBalance,
             String replicaBalance,
@@ -129,14 +130,14 @@ public sealed interface ControllerReply extends ControlMessage {
         }
     }
 
-    /** For people: what was asked for, and what came of it and why. */
+    /** A human-readable record of a request and its outcome. */
     record Decision(Instant at, long epoch, String request, String outcome) {}
 
     /**
-     * Done, or what would be.
+     * The reassignments that were started or, in a dry run, would be.
      *
-     * @param before what each registered broker has, or is to have when what is under way is done
-     * @param after the same when this is done as well
+     * @param before each registered broker's share once the reassignments already in progress are complete
+     * @param after the shares once these reassignments are complete as well
      */
     @SerialName("controller-reply.reassignment-plan")
     record MovePlan(
@@ -155,7 +156,7 @@ public sealed interface ControllerReply extends ControlMessage {
         }
     }
 
-    // Not done, and never will be without a change.
+    // Rejected; a retry fails unless something changes
 
     @SerialName("controller-reply.invalid-topic-name")
     record InvalidTopicName(String name, String problem) implements ControllerReply {}
@@ -163,16 +164,14 @@ public sealed interface ControllerReply extends ControlMessage {
     @SerialName("controller-reply.invalid-partitions")
     record InvalidPartitions(int partitions, int limit) implements ControllerReply {}
 
-    /**
-     * @param brokers that could have taken a replica
-     */
+    /** @param brokers the number of brokers that could host a replica */
     @SerialName("controller-reply.invalid-replication-factor")
     record InvalidReplicationFactor(int replicationFactor, int brokers) implements ControllerReply {}
 
     @SerialName("controller-reply.invalid-topic-settings")
     record InvalidTopicSettings(String problem) implements ControllerReply {}
 
-    /** The brokers that were named for a topic's partitions cannot be had. */
+    /** The manual assignment for a topic's partitions is invalid. */
     @SerialName("controller-reply.invalid-assignment")
     record InvalidAssignment(String problem) implements ControllerReply {}
 
@@ -191,7 +190,7 @@ public sealed interface ControllerReply extends ControlMessage {
     @SerialName("controller-reply.unknown-partition")
     record UnknownPartition(String topic, int partition, int partitions) implements ControllerReply {}
 
-    /** None of that id ever registered. */
+    /** No broker with this id is registered. */
     @SerialName("controller-reply.unknown-broker")
     record UnknownBroker(int brokerId) implements ControllerReply {}
 
@@ -199,7 +198,7 @@ public sealed interface ControllerReply extends ControlMessage {
     record LeaderNotTransferred(String topic, int partition, int brokerId, TransferFailure why)
             implements ControllerReply {}
 
-    /** It makes sense, and is not possible as things are. */
+    /** The request is valid but cannot be executed in the current state. */
     @SerialName("controller-reply.rejected")
     record Refused(String problem) implements ControllerReply {}
 
@@ -210,23 +209,21 @@ public sealed interface ControllerReply extends ControlMessage {
     @SerialName("controller-reply.wrong-cluster")
     record WrongCluster(String expected, String actual) implements ControllerReply {}
 
-    /**
-     * @param by where the broker is that uses this id
-     */
+    /** @param by the address of the broker that uses this id */
     @SerialName("controller-reply.broker-id-taken")
     record BrokerIdTaken(int brokerId, String by) implements ControllerReply {}
 
-    // Perhaps later.
+    // Retriable
 
-    /** Surely not done: send it again. */
+    /** The request was not executed and can be retried. */
     @SerialName("controller-reply.unavailable")
     record Unavailable(String problem) implements ControllerReply {}
 
-    /** Perhaps done, perhaps yet to be done. */
+    /** The request may have been executed, or may still be. */
     @SerialName("controller-reply.outcome-unknown")
     record OutcomeUnknown() implements ControllerReply {}
 
-    /** This controller does not have that request: it has answered it, or never got it. */
+    /** The controller has already replied to the request, or never received it. */
     @SerialName("controller-reply.no-such-request")
     record NoSuchRequest() implements ControllerReply {}
 }

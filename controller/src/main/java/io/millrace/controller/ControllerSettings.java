@@ -6,21 +6,22 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * How the {@link Controller} behaves.
+ * The settings of the {@link Controller}.
  *
- * @param partitionsPerTopicMax what a user may ask for; at most {@link ClusterMetadata#PARTITIONS_PER_TOPIC_MAX}
- * @param requestsWaitingMax beyond, requests are refused
- * @param requestTimeoutMax nobody waits longer, whatever he asks for
- * @param retryDelayMin before a claim or command is proposed again for which there was no leader; doubled each time
- * @param retryDelayMax and never more
- * @param claimTimeout after which a claim that was not answered is made again
- * @param deposedPause how long a controller that found itself superseded lets the other one rule before it claims
- *     again. Only a controller that can reach the metadata quorum succeeds, so the pause merely limits how often
- *     two of them take turns
- * @param decisionsKept for inspection
- * @param cycle how often it looks what is to be done although nobody has asked for it
- * @param leaderBalance empty: leaders are moved only for who asks
- * @param moves how replicas are moved
+ * @param partitionsPerTopicMax the most partitions that a user may request; at most
+ *     {@link ClusterMetadata#PARTITIONS_PER_TOPIC_MAX}
+ * @param requestsWaitingMax the queue limit, above which requests are rejected
+ * @param requestTimeoutMax the cap on any request's timeout
+ * @param retryDelayMin the initial delay before a claim or command is proposed again when there was no leader; it
+ *     doubles on each retry
+ * @param retryDelayMax the cap on that delay
+ * @param claimTimeout the time after which a claim without a response is repeated
+ * @param deposedPause how long a superseded controller waits before it claims a new epoch. A claim needs the metadata
+ *     quorum, so the pause only limits how often two controllers alternate.
+ * @param decisionsKept the number of recent decisions kept for inspection
+ * @param cycle the interval of the controller's background tasks
+ * @param leaderBalance empty to transfer leadership only on request
+ * @param reassignments the settings for automatic reassignments
  */
 public record ControllerSettings(
         int partitionsPerTopicMax,
@@ -36,27 +37,29 @@ public record ControllerSettings(
         Moves moves) {
 
     /**
-     * @param lookEvery how often the controller looks for what is to be moved, if nothing else makes it look
-     * @param perBrokerMax so many partitions are on their way to or from a broker at the same time, of those that the controller moves
-     *     by itself
-     * @param replacementDelay a broker that has been away for so long has its replicas made anew on others. Redpanda's
-     *     {@code partition_autobalancing_node_availability_timeout_sec} is 15 minutes as well: longer than a restart or a reboot,
-     *     since a replacement copies all there is
-     * @param balanced whether replicas are moved to even out what brokers carry when that is advised, and not only for who asks
+     * The settings for automatic reassignments.
+     *
+     * @param checkInterval how often the controller checks for needed reassignments when no event triggers a check
+     * @param perBrokerMax the limit on concurrent automatic reassignments to or from one broker
+     * @param replacementDelay how long a broker must be down before its replicas are rebuilt elsewhere. The default of
+     *     15 minutes matches Redpanda's {@code partition_autobalancing_node_availability_timeout_sec}. It is longer
+     *     than a restart or reboot, because a replacement copies all data.
+     * @param autoRebalance whether replicas are rebalanced automatically when that is advised, rather than only on
+     *     request
      * @param quorumSize the number of metadata voters that the controller promotes brokers up to
      */
     public record Moves(
             Duration lookEvery, int perBrokerMax, Duration replacementDelay, boolean balanced, int quorumSize) {
         /**
-         * Checks each.
+         * Validates the settings.
          *
-         * @throws IllegalArgumentException naming what is wrong
+         * @throws IllegalArgumentException if a value is out of range
          */
         public Moves {
-            check(quorumSize >= 1 && quorumSize % 2 == 1, "quorumSize is odd and positive");
-            check(isPositive(lookEvery), "lookEvery is positive");
-            check(perBrokerMax >= 1, "perBrokerMax is at least 1");
-            check(isPositive(replacementDelay), "replacementDelay is positive");
+            check(quorumSize >= 1 && quorumSize % 2 == 1, "quorumSize must be odd and positive");
+            check(isPositive(lookEvery), "checkInterval must be positive");
+            check(perBrokerMax >= 1, "perBrokerMax must be at least 1");
+            check(isPositive(replacementDelay), "replacementDelay must be positive");
         }
     }
 
@@ -89,25 +92,25 @@ public record ControllerSettings(
     }
 
     /**
-     * Checks each.
+     * Validates the settings.
      *
-     * @throws IllegalArgumentException naming what is wrong
+     * @throws IllegalArgumentException if a value is out of range
      */
     public ControllerSettings {
         check(
                 partitionsPerTopicMax >= 1 && partitionsPerTopicMax <= ClusterMetadata.PARTITIONS_PER_TOPIC_MAX,
-                "partitionsPerTopicMax is 1 to " + ClusterMetadata.PARTITIONS_PER_TOPIC_MAX);
-        check(requestsWaitingMax >= 1, "requestsWaitingMax is at least 1");
-        check(isPositive(requestTimeoutMax), "requestTimeoutMax is positive");
-        check(isPositive(retryDelayMin), "retryDelayMin is positive");
-        check(retryDelayMax.compareTo(retryDelayMin) >= 0, "retryDelayMax is not below retryDelayMin");
-        check(isPositive(claimTimeout), "claimTimeout is positive");
-        check(isPositive(deposedPause), "deposedPause is positive");
-        check(decisionsKept >= 1, "decisionsKept is at least 1");
-        check(isPositive(cycle), "cycle is positive");
+                "partitionsPerTopicMax must be between 1 and " + ClusterMetadata.PARTITIONS_PER_TOPIC_MAX);
+        check(requestsWaitingMax >= 1, "requestsWaitingMax must be at least 1");
+        check(isPositive(requestTimeoutMax), "requestTimeoutMax must be positive");
+        check(isPositive(retryDelayMin), "retryDelayMin must be positive");
+        check(retryDelayMax.compareTo(retryDelayMin) >= 0, "retryDelayMax must be at least retryDelayMin");
+        check(isPositive(claimTimeout), "claimTimeout must be positive");
+        check(isPositive(deposedPause), "deposedPause must be positive");
+        check(decisionsKept >= 1, "decisionsKept must be at least 1");
+        check(isPositive(cycle), "cycle must be positive");
     }
 
-    /** The same, but for what is done in cycles. */
+    /** Returns a copy with a different background interval and leader balancing. */
     public ControllerSettings withCycle(Duration newCycle, Optional<BalancerSettings> newLeaderBalance) {
         return new ControllerSettings(
                 partitionsPerTopicMax,

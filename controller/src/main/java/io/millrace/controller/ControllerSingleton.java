@@ -11,27 +11,30 @@ import akka.cluster.typed.SingletonActor;
 import java.time.Duration;
 
 /**
- * Runs the {@link Controller} on one broker of the cluster, and finds it from all.
+ * Runs the {@link Controller} as a cluster singleton and gives every broker a proxy to it.
  *
- * <p>It runs on the oldest member, whether that is a metadata voter or not: every broker holds a replica of the metadata,
- * and a follower forwards proposals to the leader.
+ * <p>It runs on the oldest member, which need not be a metadata voter. Every broker has a metadata replica, and
+ * followers forward proposals to the leader.
  */
 public final class ControllerSingleton {
     private static final String NAME = "controller";
 
-    /** Where Akka has it, on the broker that it runs on. */
+    /** The controller's actor path on the broker that runs it. */
     public static final String PATH = "/system/singletonManager" + NAME + "/" + NAME;
 
-    /** While nobody knows where the controller is; the oldest is dropped, and its asker's time runs out. */
+    /**
+     * The proxy's buffer while the controller's location is unknown. On overflow the oldest request is dropped and
+     * times out.
+     */
     private static final int REQUESTS_BUFFERED_MAX = 100;
 
     private ControllerSingleton() {}
 
     /**
-     * Call this once on every broker.
+     * Starts the singleton manager and proxy. Call this once on every broker.
      *
-     * @param controller from {@link Controller#create}
-     * @return where requests go
+     * @param controller the behavior from {@link Controller#create}
+     * @return the proxy to send requests to
      */
     public static ActorRef<ControllerCommand> start(ActorSystem<?> system, Behavior<ControllerCommand> controller) {
         Behavior<ControllerCommand> supervised = Behaviors.supervise(controller)

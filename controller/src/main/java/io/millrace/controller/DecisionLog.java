@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** The last decisions, for people who ask why. */
+/** The controller's recent decisions, kept for operators. */
 final class DecisionLog {
     private static final int MOVES_TOLD_MAX = 20;
 
@@ -29,19 +29,13 @@ final class DecisionLog {
         return List.copyOf(latestFirst);
     }
 
-    /** A request in a few words. */
+    /** Returns a short description of a request. */
     static String describe(ControllerCommand.Request request) {
         if (request instanceof ControllerCommand.CreateTopic create) {
-            return "create topic " + create.name() + ", partitions " + create.partitions() + ", replication factor "
-                    + create.replicationFactor()
-                    + (create.assignment().isEmpty() ? "" : ", on brokers that were named");
+            return "create topic " + create.name() + ", partitions " + create.partitions() + ", replication factor " + create.replicationFactor() + (create.assignment().isEmpty() ? "" : ", manual assignment");
         }
         if (request instanceof ControllerCommand.AlterTopic alter) {
-            return "alter topic " + alter.name()
-                    + (alter.settings().isEmpty() ? "" : ", " + new TreeMap<>(alter.settings()))
-                    + (alter.reset().isEmpty() ? "" : ", reset " + alter.reset())
-                    + (alter.partitions() == 0 ? "" : ", partitions " + alter.partitions())
-                    + (alter.assignment().isEmpty() ? "" : ", on brokers that were named");
+            return "alter topic " + alter.name() + (alter.settings().isEmpty() ? "" : ", " + new TreeMap<>(alter.settings())) + (alter.reset().isEmpty() ? "" : ", reset " + alter.reset()) + (alter.partitions() == 0 ? "" : ", partitions " + alter.partitions()) + (alter.assignment().isEmpty() ? "" : ", manual assignment");
         }
         if (request instanceof ControllerCommand.DeleteTopic delete) {
             return "delete topic " + delete.name();
@@ -61,7 +55,7 @@ final class DecisionLog {
                             .collect(Collectors.joining(", "));
         }
         if (request instanceof ControllerCommand.ReassignPartitions reassign) {
-            return (reassign.dryRun() ? "what if: " : "")
+            return (reassign.dryRun() ? "dry run: " : "")
                     + "move "
                     + reassign.destinations().stream()
                             .map(to -> to.topic() + "-" + to.partition()
@@ -70,11 +64,10 @@ final class DecisionLog {
                             .collect(Collectors.joining(", "));
         }
         if (request instanceof ControllerCommand.SetReplicationFactor set) {
-            return (set.dryRun() ? "what if: " : "") + "topic " + set.topic() + " is to have replication factor "
-                    + set.replicationFactor();
+            return (set.dryRun() ? "dry run: " : "") + "topic " + set.topic() + ": set replication factor to " + set.replicationFactor();
         }
         if (request instanceof ControllerCommand.SetBrokerState set) {
-            return (set.dryRun() ? "what if: " : "") + "broker " + set.brokerId() + " is to be " + set.state();
+            return (set.dryRun() ? "dry run: " : "") + "broker " + set.brokerId() + ": set state to " + set.state();
         }
         if (request instanceof ControllerCommand.AlterBrokerSettings alter) {
             return "settings of "
@@ -93,17 +86,12 @@ final class DecisionLog {
         if (request instanceof ControllerCommand.SetVoter set) {
             return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
         }
-        throw new IllegalStateException("no words for " + request);
+        throw new IllegalStateException("Unhandled request: " + request);
     }
 
-    /** Moves with their reasons, the first of them. */
+    /** Describes the first few reassignments and their reasons. */
     static String describe(List<ReplicaMove> moves) {
         int more = moves.size() - MOVES_TOLD_MAX;
-        return moves.size() + " to be moved"
-                + moves.stream()
-                        .limit(MOVES_TOLD_MAX)
-                        .map(ReplicaMove::toString)
-                        .collect(Collectors.joining("; ", moves.isEmpty() ? "" : ": ", ""))
-                + (more > 0 ? "; and " + more + " more" : "");
+        return moves.size() + " to reassign" + moves.stream().limit(MOVES_TOLD_MAX).map(ReplicaMove::toString).collect(Collectors.joining("; ", moves.isEmpty() ? "" : ": ", "")) + (more > 0 ? "; and " + more + " more" : "");
     }
 }

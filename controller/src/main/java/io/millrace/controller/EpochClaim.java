@@ -16,11 +16,11 @@ import java.util.function.Supplier;
  *
  * <pre>
  *  CLAIMING → CLAIMING  no metadata leader, no outcome in time, or the epoch is taken: retry after a backoff
- *  CLAIMING → RULING    the claim was applied
- *  CLAIMING → DEPOSED   while a controller was claiming again, another broker claimed a later epoch
- *  RULING   → CLAIMING  the outcome of a proposal is unknown
- *  RULING   → DEPOSED   another controller holds a later epoch
- *  DEPOSED  → CLAIMING  after a pause that lets the other controller establish itself
+ *  CLAIMING → ACTIVE    the claim was applied
+ *  CLAIMING → FENCED   while a controller was claiming again, another broker claimed a later epoch
+ *  ACTIVE   → CLAIMING  the outcome of a proposal is unknown
+ *  ACTIVE   → FENCED   another controller holds a later epoch
+ *  FENCED  → CLAIMING  after a pause that lets the other controller establish itself
  * </pre>
  *
  * <p>A deposed controller does not stop, because Cluster Singleton would not start another one. If it still runs after
@@ -33,8 +33,8 @@ final class EpochClaim {
     /** The names appear in the HTTP API. */
     enum Phase {
         CLAIMING,
-        RULING,
-        DEPOSED
+        ACTIVE,
+        FENCED
     }
 
     /** Timer messages, which are also the keys of their timers. */
@@ -104,7 +104,7 @@ final class EpochClaim {
     }
 
     boolean isActive() {
-        return phase == Phase.RULING;
+        return phase == Phase.ACTIVE;
     }
 
     /** Returns the epoch that this controller acquired last, or 0. */
@@ -183,7 +183,7 @@ final class EpochClaim {
                         epoch,
                         claimant.brokerId(),
                         newerEpoch);
-        phase = Phase.DEPOSED;
+        phase = Phase.FENCED;
         activeSince = Optional.empty();
         listener.onDeposed();
         timers.startSingleTimer(Timer.CLAIM, settings.deposedPause());
@@ -192,7 +192,7 @@ final class EpochClaim {
     private void activate(MetadataResult.Claimed claimed, long index) {
         timers.cancel(Timer.CLAIM_TIMED_OUT);
         boolean reclaimed = activeSince.isPresent();
-        phase = Phase.RULING;
+        phase = Phase.ACTIVE;
         epoch = claimed.epoch();
         activeSince = Optional.of(clock.instant());
         backoff.reset();

@@ -3,35 +3,37 @@ package io.millrace.controller;
 import io.millrace.partition.replica.RaftEvent;
 
 /**
- * What a replica of the metadata has heard of what is committed, since it started: whether its broker may act on what it has applied.
+ * Tracks what a metadata replica has learned about commits since it started, to decide whether its broker may act on
+ * the applied metadata.
  *
- * <p>The leader's word alone is not enough. What is committed a member learns anew after each start, and a new leader does not know all of it
- * until its own first entry is:
+ * <p>The leader's commit index alone is not enough. The commit index is not persisted, and a new leader does not know
+ * it fully until its own first entry is committed:
  *
  * <pre>
- *   log 1 to 40, all committed        a partition is here since 38: its records are on this disk, and perhaps on no other
- *   the power fails everywhere
- *   a new leader: "committed: 30"     that is where its log begins; here 30 is applied, and has the partition elsewhere
- *   41, its own first entry           is committed, and with it 40
+ * entries 1 to 40 are committed     entry 38 assigned a partition here; this disk may have its only copy
+ * all brokers lose power
+ * a new leader reports commit 30    its log starts there; at entry 30 the partition is assigned elsewhere
+ * its own entry 41 commits          and with it entry 40
  * </pre>
  *
- * <p>A broker that took 30 for all there is would delete those records. So an entry of the present leader must be applied: whatever others committed is before it.
+ * <p>A broker that treated entry 30 as current would delete that partition's records. So the replica must have applied
+ * an entry of the current leader, which follows everything committed earlier.
  *
- * <p>Nor is it enough to have applied what one was told is committed. A replica whose log was damaged gets everything again, a piece at a time, and would take the first
- * one for all.
+ * <p>Having applied the reported commit index is not enough either. A replica that is being rebuilt receives the log in
+ * batches, and would treat the first batch as current.
  */
 final class KnownCommits {
-    /** 0 until this is heard for the first time since the start, or since a snapshot was installed. */
+    /** 0 until the first commit event after the start or after a snapshot was installed. */
     private long commitIndex;
 
     private long term;
     private boolean hasLeader;
-    /** Once this is applied, so is everything that was committed before the present term; 0 until that is known. */
+    /** An index that covers everything committed before the current term; 0 until one is known. */
     private long allIndex;
 
     void heard(RaftEvent event) {
         if (event instanceof RaftEvent.SnapshotInstalled) {
-            // What is committed beyond it the leader has yet to say.
+            // The leader has not yet reported what is committed beyond the snapshot.
             commitIndex = 0;
             allIndex = 0;
         } else if (event instanceof RaftEvent.Committed committed) {
@@ -48,7 +50,10 @@ final class KnownCommits {
         return commitIndex;
     }
 
-    /** Whether a replica that has applied so much knows all that was committed when it heard of it last, and all that it ever knew. */
+    /**
+     * Returns whether this applied index covers everything that was committed at the last report, and everything this
+     * replica ever knew.
+     */
     boolean areAllIn(long appliedIndex) {
         return hasLeader && allIndex > 0 && appliedIndex >= allIndex;
     }

@@ -19,13 +19,13 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * Has one partition's leader hand over: asks a replica, goes on to the one that it takes for the leader, and tells what came of
- * it. Lives for as long as that takes.
+ * A short-lived actor that transfers one partition's leadership. It sends the request to a replica, follows redirects
+ * to the leader, and reports the result.
  */
 final class LeaderTransfer extends AbstractBehavior<LeaderTransfer.Command> {
     /**
-     * While an election is under way, a replica may name one that does not lead yet, or any more; and who has only just begun to lead
-     * does not know yet how far the others are.
+     * During an election a replica may redirect to a broker that is not the leader yet or any more. A new leader also
+     * does not know its followers' progress yet.
      */
     private static final Duration ASK_AGAIN_AFTER = Duration.ofMillis(100);
 
@@ -40,9 +40,9 @@ final class LeaderTransfer extends AbstractBehavior<LeaderTransfer.Command> {
     }
 
     /**
-     * How it ended.
+     * The result of the transfer.
      *
-     * @param failure empty: the target leads, or is about to
+     * @param failure empty if the target is the leader, or about to be
      */
     record Ended(long id, Optional<TransferFailure> failure) {}
 
@@ -59,9 +59,11 @@ final class LeaderTransfer extends AbstractBehavior<LeaderTransfer.Command> {
     private TransferFailure known = TransferFailure.NO_LEADER;
 
     /**
-     * @param id names it to the asker
-     * @param first the broker that is asked first
-     * @param target the broker that shall lead
+     * Creates the actor's behavior.
+     *
+     * @param id echoed in the result
+     * @param first the broker to try first
+     * @param target the broker that should become the leader
      */
     static Behavior<Command> create(
             long id,
@@ -117,8 +119,8 @@ final class LeaderTransfer extends AbstractBehavior<LeaderTransfer.Command> {
                 replica, new PartitionCommand.TransferLeadership(broker, OptionalInt.of(target), replies));
         if (!sent) {
             askLater(another());
-        } else if (known != TransferFailure.BEHIND) { // that is more to the point
-            known = TransferFailure.NO_ANSWER;
+        } else if (known != TransferFailure.BEHIND) { // keep the more informative reason
+            known = TransferFailure.NO_RESPONSE;
         }
         return this;
     }
@@ -134,7 +136,7 @@ final class LeaderTransfer extends AbstractBehavior<LeaderTransfer.Command> {
 
     private Behavior<Command> onReplied(PartitionReply reply) {
         if (reply.requestId() != asked) {
-            return this; // of one that was asked before
+            return this; // a late reply from an earlier attempt
         } else if (reply instanceof PartitionReply.HandedOver) {
             return end(Optional.empty());
         } else if (reply instanceof PartitionReply.NotHandedOver not && not.why() == TransferFailure.BEHIND) {
@@ -142,7 +144,7 @@ final class LeaderTransfer extends AbstractBehavior<LeaderTransfer.Command> {
             askLater(asked);
             return this;
         } else if (reply instanceof PartitionReply.NotHandedOver not) {
-            return end(not.why() == TransferFailure.LEADS_ALREADY ? Optional.empty() : Optional.of(not.why()));
+            return end(not.why() == TransferFailure.ALREADY_LEADER ? Optional.empty() : Optional.of(not.why()));
         }
         known = TransferFailure.NO_LEADER;
         if (reply instanceof PartitionReply.NotLeader not

@@ -27,18 +27,18 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * The controller's care for who leads what: keeps what brokers report, has the {@link LeaderBalancer} decide, and gets leadership
- * moved, a few partitions at a time. Part of the {@link Controller}'s actor.
+ * The part of the {@link Controller} actor that balances leadership. It stores the brokers' load reports, runs the
+ * {@link LeaderBalancer}, and executes a limited number of leadership transfers at a time.
  */
 final class Leaders {
     private static final int PARALLELISM = 8;
     private static final int ASKED_MAX = 100;
     private static final Duration MOVED_WITHIN = Duration.ofSeconds(10);
 
-    /** To be done, or under way. */
+    /** A queued or running leadership transfer. */
     private record Move(TopicMetadata topic, LeaderMove move, ActorRef<ControllerReply> askedBy) {}
 
-    /** Hears of each move that has ended, whoever wanted it. */
+    /** Receives the outcome of every transfer, whether automatic or requested. */
     @FunctionalInterface
     interface Journal {
         void add(String request, String outcome);
@@ -61,9 +61,12 @@ final class Leaders {
     private long lastId;
 
     /**
-     * @param automatic asked each time; empty: leaders are moved only for who asks
-     * @param nowMillis never goes back
-     * @param ended to be given to {@link #onEnded}
+     * Creates the manager.
+     *
+     * @param automatic the settings for automatic balancing, read on every use; empty to transfer leadership only on
+     *     request
+     * @param nowMillis a monotonic clock
+     * @param resultReceiver receives transfer results and must pass them to {@link #onEnded}
      */
     Leaders(
             ActorContext<ControllerCommand> actor,
@@ -81,7 +84,7 @@ final class Leaders {
         this.history = BalanceHistory.begunAt(nowMillis.getAsLong());
     }
 
-    /** Of what is done, nothing more is known than that; of what is not, nothing will be. */
+    /** Drops all queued transfers, stops tracking the running ones, and resets the history. */
     void stop() {
         waiting.clear();
         moving.clear();
@@ -92,12 +95,12 @@ final class Leaders {
         reports.put(load.brokerId(), new LoadReport(load, nowMillis.getAsLong()));
     }
 
-    /** What is to be said of it to people. */
+    /** Returns a human-readable status. */
     String state() {
         return automatic.get().isEmpty() ? "off" : state;
     }
 
-    /** One cycle, unless the moves of the one before are still under way. */
+    /** Runs one balancing cycle, unless transfers from the previous one are still in progress. */
     void balance(ClusterMetadata metadata, LiveBrokers live) {
         notice(metadata, live);
         Optional<BalancerSettings> settings = automatic.get();
@@ -109,7 +112,7 @@ final class Leaders {
         state = plan.obstacle().isPresent()
                 ? "waits: " + plan.obstacle().get()
                 : (plan.moves().isEmpty()
-                                ? "even enough"
+                                ? "balanced"
                                 : "moves " + plan.moves().size() + " leaders")
                         + fullDisks(situation(metadata, live));
         begin(metadata, plan.moves());
@@ -118,7 +121,7 @@ final class Leaders {
     private static String fullDisks(Situation situation) {
         return situation.withFullDisk().isEmpty()
                 ? ""
-                : ", but for brokers " + situation.withFullDisk() + ", which lead nothing while their disks are full";
+                : ", except for brokers " + situation.withFullDisk() + ", which lead no partitions while their disks are full";
     }
 
     private void notice(ClusterMetadata metadata, LiveBrokers live) {
@@ -137,7 +140,7 @@ final class Leaders {
         return LeaderBalancer.plan(situation(metadata, live), history, settings);
     }
 
-    /** As the brokers have reported it last. */
+    /** Returns the balancer's input, based on the latest reports. */
     Situation situation(ClusterMetadata metadata, LiveBrokers live) {
         return new Situation(metadata, live.ids(), metadata.draining(), reports, nowMillis.getAsLong());
     }
@@ -151,9 +154,9 @@ final class Leaders {
         next();
     }
 
-    // ------------------------------------------------------------------------------------------- for who asks for it
+    // Operator requests
 
-    /** Answers when it is done, or not. */
+    /** Queues a requested transfer. The reply is sent when it succeeds or fails. */
     void transfer(ControllerCommand.TransferLeader request, ClusterMetadata metadata) {
         Optional<TopicMetadata> topic = metadata.topic(request.topic());
         if (topic.isEmpty()) {
@@ -166,7 +169,7 @@ final class Leaders {
             request.replyTo().tell(new ControllerReply.UnknownBroker(request.brokerId()));
         } else if (waiting.size() >= ASKED_MAX) {
             request.replyTo()
-                    .tell(new ControllerReply.Unavailable(waiting.size() + " leaders are to be moved already"));
+                    .tell(new ControllerReply.Unavailable(waiting.size() + " leadership transfers are already queued"));
         } else {
             LeaderMove move = new LeaderMove(
                     request.topic(),
@@ -174,13 +177,13 @@ final class Leaders {
                     request.partition(),
                     leaderOf(topic.get(), request.partition()),
                     request.brokerId(),
-                    "an administrator asked for it");
+                    "requested by an administrator");
             waiting.addFirst(new Move(topic.get(), move, request.replyTo()));
             next();
         }
     }
 
-    /** Who leads by the latest reports; if none says so, who should. */
+    /** Returns the leader according to the latest reports, or the preferred leader if none is reported. */
     private int leaderOf(TopicMetadata topic, int partition) {
         int found = topic.preferredLeader(partition);
         for (LoadReport report : reports.values()) {
@@ -195,13 +198,13 @@ final class Leaders {
         return found;
     }
 
-    /** Answers with the plan; what comes of each move is told as all decisions are. */
+    /** Replies with the plan. The outcome of each transfer goes to the decision log. */
     void rebalance(ControllerCommand.RebalanceLeaders request, ClusterMetadata metadata, LiveBrokers live) {
         notice(metadata, live);
         BalancerSettings settings =
                 automatic.get().orElse(BalancerSettings.DEFAULT).byHand();
         if (isMoving()) {
-            request.replyTo().tell(new ControllerReply.Unavailable("leaders are being moved already"));
+            request.replyTo().tell(new ControllerReply.Unavailable("leadership transfers are already in progress"));
             return;
         }
         LeaderBalancer.Plan plan = plan(metadata, live, settings);
@@ -216,7 +219,7 @@ final class Leaders {
         }
     }
 
-    // --------------------------------------------------------------------------------------------------- performing
+    // Execution
 
     private void next() {
         while (moving.size() < PARALLELISM && !waiting.isEmpty()) {
@@ -242,7 +245,7 @@ final class Leaders {
         }
         LeaderMove move = done.move;
         Optional<TransferFailure> failure = transfer.failure();
-        // One that did not work out is left alone for a while as well.
+        // The cooldown also applies after a failed transfer.
         history = history.withMoved(new PartitionId(move.topicId(), move.partition()), nowMillis.getAsLong());
         journal.add(
                 move + ": " + move.reason(),

@@ -10,11 +10,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The brokers that can be reached now: the Up members of the cluster that are not unreachable from this broker.
+ * The brokers that are currently reachable: the cluster members that are Up and not unreachable from this broker.
  *
- * @param members the addresses of those members, with their uid, by broker id; normally one each, but two brokers may
- *     have been given the same id
- * @param full brokers that take no records for want of room on their disks; they get replicas only if there is nobody else
+ * @param members the members' addresses, including their uid, by broker id. There is normally one per id, but two
+ *     brokers may be misconfigured with the same id.
+ * @param full the brokers that reject records because their disks are full; they get new replicas only as a last resort
  */
 public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, NavigableSet<Integer> full) {
     public static final LiveBrokers NONE = new LiveBrokers(new TreeMap<>());
@@ -30,7 +30,7 @@ public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, N
         full = Collections.unmodifiableNavigableSet(new TreeSet<>(full));
     }
 
-    /** Of whose disks nothing is known. */
+    /** Creates an instance without disk information. */
     public LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members) {
         this(members, Collections.emptyNavigableSet());
     }
@@ -51,7 +51,7 @@ public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, N
         return brokers.stream().filter(this::contains).count() > brokers.size() / 2;
     }
 
-    /** The other live members with the id of this one. */
+    /** Returns the other live members that have this broker id. */
     SortedSet<String> othersNamed(int brokerId, String memberAddress) {
         SortedSet<String> others = new TreeSet<>(members.getOrDefault(brokerId, Collections.emptyNavigableSet()));
         others.remove(memberAddress);

@@ -25,9 +25,9 @@ import java.util.function.Predicate;
 /**
  * A filter for Akka Cluster events that reports reachability as this broker observes it.
  *
- * <p>Akka marks a member unreachable on every node as soon as one node misses its heartbeats. One slow or half-connected
- * broker would therefore stop the traffic between two healthy ones. This filter withholds {@code UnreachableMember} for
- * as long as the local failure detector still receives that member's heartbeats.
+ * <p>Akka marks a member unreachable on every node as soon as one node misses its heartbeats. One slow or
+ * half-connected broker would therefore stop the traffic between two healthy ones. This filter withholds
+ * {@code UnreachableMember} for as long as the local failure detector still receives that member's heartbeats.
  */
 public final class LocalReachability extends AbstractBehavior<Object> {
     private static final Duration CHECK_INTERVAL = Duration.ofMillis(100);

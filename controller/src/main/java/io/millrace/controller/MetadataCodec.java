@@ -17,22 +17,22 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Metadata commands as the entries of the group {@code __metadata}, and what they come to: JSON, for they are few, and people read them when
- * something went wrong.
+ * The JSON encoding of the commands and snapshots of the {@code __metadata} group. JSON is used because commands are
+ * rare and operators read them when troubleshooting.
  *
  * <pre>{@code {"v":2,"type":"delete-topic","epoch":3,"name":"orders","topicId":17}}</pre>
  *
- * <p>The fields are the components of the command's record. They are written to disks that later versions read, so a
- * component is never renamed, and its meaning never changed; a golden file in the tests holds the format still.
+ * <p>The fields are the components of the command's record. Later versions read them from disk, so a component must
+ * never be renamed or change its meaning. A golden file in the tests pins the format.
  *
- * <p>Reading is strict: an unknown type, version or field, or a missing one, is an error. A replica that read over what
- * it does not know would apply something else than the others.
+ * <p>Decoding is strict: an unknown type, version or field, or a missing field, is an error. A replica that skipped
+ * unknown data would diverge from the others.
  */
 public final class MetadataCodec {
     private static final int VERSION = 2;
     private static final String VERSION_FIELD = "v";
     private static final String TYPE_FIELD = "type";
-    /** The names that the log holds: never change one. */
+    /** These names are stored in the log and must never change. */
     private static final Map<String, Class<? extends MetadataCommand>> TYPES = Map.ofEntries(
             Map.entry("claim-controller", MetadataCommand.ClaimController.class),
             Map.entry("register-broker", MetadataCommand.RegisterBroker.class),
@@ -71,9 +71,9 @@ public final class MetadataCodec {
     }
 
     /**
-     * The inverse of {@link #encode}.
+     * Decodes the output of {@link #encode}.
      *
-     * @throws MetadataFormatException for anything that {@code encode} did not make
+     * @throws MetadataFormatException if the payload was not produced by {@code encode}
      */
     public static MetadataCommand decode(Payload payload) {
         try {
@@ -84,7 +84,7 @@ public final class MetadataCodec {
     }
 
     /**
-     * All of the metadata, for a snapshot: equal metadata has equal bytes.
+     * Encodes the whole metadata for a snapshot. Equal metadata yields identical bytes.
      *
      * <pre>{@code {"v":2,"clusterId":"6f9619ff","controllerEpoch":3,"controllerId":1,"brokers":{…},"topics":{…},"appliedIndex":99}}</pre>
      */
@@ -96,9 +96,9 @@ public final class MetadataCodec {
     }
 
     /**
-     * The inverse of {@link #encodeState}.
+     * Decodes the output of {@link #encodeState}.
      *
-     * @throws MetadataFormatException for anything that {@code encodeState} did not make
+     * @throws MetadataFormatException if the payload was not produced by {@code encodeState}
      */
     static ClusterMetadata decodeState(Payload payload) {
         try {
@@ -130,24 +130,24 @@ public final class MetadataCodec {
         JsonNode name = envelope.remove(TYPE_FIELD);
         Class<? extends MetadataCommand> type = name == null ? null : TYPES.get(name.asText());
         if (type == null) {
-            throw new MetadataFormatException("a metadata command of the unknown type " + name);
+            throw new MetadataFormatException("unknown metadata command type " + name);
         }
         return JSON.treeToValue(envelope, type);
     }
 
     private static ObjectNode withoutVersion(JsonNode tree) {
         if (!(tree instanceof ObjectNode envelope)) {
-            throw new MetadataFormatException("not metadata: no JSON object");
+            throw new MetadataFormatException("malformed metadata: not a JSON object");
         }
         JsonNode version = envelope.remove(VERSION_FIELD);
         if (version == null || !version.isInt() || version.intValue() != VERSION) {
             throw new MetadataFormatException(
-                    "metadata in version " + version + " of the format, this broker reads " + VERSION);
+                    "unsupported metadata format version " + version + "; this broker reads version " + VERSION);
         }
         return envelope;
     }
 
     private static MetadataFormatException notMetadata(IOException cause) {
-        return new MetadataFormatException("not metadata: " + cause.getMessage(), cause);
+        return new MetadataFormatException("malformed metadata: " + cause.getMessage(), cause);
     }
 }

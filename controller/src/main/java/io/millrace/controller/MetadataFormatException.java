@@ -1,6 +1,6 @@
 package io.millrace.controller;
 
-/** Bytes that are no metadata command which this version understands. */
+/** Thrown for bytes that are not a metadata command or snapshot that this version can read. */
 public final class MetadataFormatException extends IllegalArgumentException {
     MetadataFormatException(String message) {
         super(message);

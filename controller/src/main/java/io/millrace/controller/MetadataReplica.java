@@ -45,32 +45,35 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One broker's replica of the cluster's metadata: the owner of its member of the Raft group {@code __metadata}.
+ * A broker's replica of the cluster metadata, and the owner of its member in the Raft group {@code __metadata}.
  *
- * <p>It applies what is committed, in order, from the log's beginning on each time it starts, and publishes each state to the
- * {@link MetadataView}. When its log has grown too long, the older half of what is applied is folded into the snapshot that the
- * log begins with. It takes proposals on any broker: a replica that does not lead passes them to the one that does,
- * once, and that one answers to the proposer directly.
+ * <p>It applies committed entries in order, replaying the log at every start, and publishes each state to the
+ * {@link MetadataView}. When the log grows too large, the older half of the applied entries is replaced by a snapshot.
+ * Any replica accepts proposals. A follower forwards them to the leader, at most one hop, and the leader replies
+ * directly to the proposer.
  *
- * <p>If its log is damaged, its member sets that aside with the group's consent, and it ends, to be started again with an empty
- * one. A member that failed, an unreadable log or an entry that makes no sense end its work for good: the view says so, proposals
- * are refused, and its Raft member is stopped, so that it can neither lead nor vote. Only a restart of the broker
- * begins anew.
+ * <p>If the log is corrupted, the member quarantines it once the group agrees, and this actor stops so that it is
+ * restarted with an empty log. A failed member, an unreadable log or an entry that cannot be applied is fatal. The view
+ * then reports the failure, proposals are rejected, and the Raft member is stopped so that it can neither lead nor
+ * vote. Only a broker restart recovers from that.
  */
 public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
-    /** Of the group; no user can create a topic of this name. */
+    /** The name of the group. Users cannot create a topic with this name. */
     public static final String TOPIC = "__metadata";
 
     private static final Duration CHECK_MEMBERS_INTERVAL = Duration.ofMillis(500);
     private static final int PASSED_ON_MAX = 10;
     private static final int READ_BYTES_MAX = 1 << 20;
 
-    /** How it is named on that broker. */
+    /** Returns the id of the metadata replica on a broker. */
     public static ReplicaId idOn(int brokerId) {
         return new ReplicaId(TOPIC, 0, 0, brokerId);
     }
 
-    /** The way to the replica of this broker. While the broker is not yet known to be a member, there is none: then the answer is that nobody leads. */
+    /**
+     * Returns a function that sends proposals to this broker's replica. Until the broker is a cluster member, it
+     * replies that there is no leader.
+     */
     public static Consumer<Propose> on(int brokerId, PeerRouter replicas) {
         return propose -> {
             if (!replicas.tell(idOn(brokerId), propose)) {
@@ -80,17 +83,17 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     }
 
     /**
-     * Get this command committed. Only on the same broker. Answered by a {@link ProposalOutcome}.
+     * Proposes a command. Local only. The reply is a {@link ProposalOutcome}.
      *
-     * @param requestId the proposer's, given back in the outcome
+     * @param requestId chosen by the proposer and echoed in the outcome
      */
     public record Propose(long requestId, MetadataCommand command, ActorRef<ProposalOutcome> replyTo)
             implements ReplicaMessage {}
 
     /**
-     * The same from another broker's replica, which takes this one for the leader.
+     * A proposal forwarded by a replica that considers this one the leader.
      *
-     * @param command as {@link MetadataCodec} writes it
+     * @param command the command as encoded by {@link MetadataCodec}
      */
     @SerialName("metadata.forwarded-proposal")
     record ForwardedProposal(long requestId, String command, ActorRef<ProposalOutcome> replyTo)
@@ -117,44 +120,44 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     private final HandOver handOver;
     private final StatusRequests statusRequests;
     private final int proposalsMax;
-    /** The latest that were given to the present leader, who answers them. */
+    /** The most recent proposals forwarded to the current leader, which replies to them directly. */
     private final ArrayDeque<Propose> passedOn = new ArrayDeque<>();
 
     private final long logBytesMax;
     private final MetadataStateMachine state;
 
-    /** Ends when its Raft member has, to be started again. */
+    /** Whether to stop, and so be restarted, when the Raft member terminates. */
     private boolean beginsAnew;
 
     private @Nullable ReplicaLog log;
-    /** By snapshots. What was read of an earlier one is of no use. */
+    /** Incremented when a snapshot replaces the log, so that reads of the earlier log are ignored. */
     private int logsReplaced;
 
     private final KnownCommits known = new KnownCommits();
 
     private boolean reading;
     private boolean caughtUp;
-    /** What of the log cannot be read any more. */
+    /** A description of known log corruption. */
     private @Nullable String damage;
 
     private long term;
     private OptionalInt leader = OptionalInt.empty();
-    /** The term that this replica leads in; 0 if it does not. */
+    /** The term in which this replica is the leader, or 0 if it is not the leader. */
     private long leadingTerm;
 
-    /** What this leader has told its Raft member; null if nothing yet. */
+    /** The membership that this leader last sent to its Raft member, or null if it has sent none. */
     private RaftCommand.@Nullable SetMembers members;
 
     /**
-     * A replica that is to be spawned once per broker.
+     * Creates the replica's behavior. Spawn it once per broker.
      *
      * @param self the id of this broker
      * @param initialVoters the voters that the cluster was bootstrapped with
      * @param liveBrokers the reachable brokers, registered or not
-     * @param view where it publishes; its own
-     * @param raft makes the group's member on this broker; the parameter is its owner
-     * @param proposalsMax so many may wait for their commit
-     * @param logBytesMax with more, the log is shortened, a few segments at a time
+     * @param view the view to publish to; no other replica may write to it
+     * @param raft creates the local Raft member, given the ActorRef of its owner
+     * @param proposalsMax the limit on uncommitted proposals
+     * @param logBytesMax the log size above which the prefix is truncated, a few segments at a time
      */
     public static Behavior<ReplicaMessage> create(
             int self,
@@ -227,11 +230,11 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> onDelete(ReplicaMessage.Delete delete) {
-        getContext().getLog().error("Refused to delete this broker's replica of the cluster's metadata");
+        getContext().getLog().error("Ignoring a request to delete this broker's metadata replica");
         return this;
     }
 
-    // Proposals.
+    // Proposals
 
     private Behavior<ReplicaMessage> onPropose(Propose request) {
         if (leadingTerm == 0 && leader.isPresent()) {
@@ -254,11 +257,11 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         try {
             command = MetadataCodec.fromJson(request.command);
         } catch (MetadataFormatException e) {
-            getContext().getLog().error("Refused a proposal of another broker", e);
+            getContext().getLog().error("Rejected a malformed proposal from another broker", e);
             request.replyTo.tell(new ProposalOutcome.ReplicaFailed(request.requestId, String.valueOf(e.getMessage())));
             return this;
         }
-        // Not passed on again: two replicas that take each other for the leader would never stop.
+        // Never forward twice. Two replicas that each consider the other the leader would loop forever.
         propose(request.requestId, command, request.replyTo);
         return this;
     }
@@ -305,7 +308,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         return this;
     }
 
-    // What the Raft member says.
+    // Raft events
 
     private Behavior<ReplicaMessage> onRaftEvent(RaftEvent event) {
         known.heard(event);
@@ -325,7 +328,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
             proposals.refused(refused.proposalId());
         } else if (event instanceof RaftEvent.Damaged damaged) {
             damage = damaged.problem();
-            getContext().getLog().error("The log of the cluster's metadata is damaged here: {}", damage);
+            getContext().getLog().error("The local metadata log is corrupted: {}", damage);
         } else if (event instanceof RaftEvent.SetAside) {
             beginsAnew = true;
         } else if (event instanceof RaftEvent.Failed failed) {
@@ -336,9 +339,8 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
                 || event instanceof RaftEvent.MembersInSync
                 || event instanceof RaftEvent.MembershipSettled
                 || event instanceof RaftEvent.ReadIndexAnswered)) {
-            // Those are about entries that are not committed, or reads, which it does not ask for: nothing here depends
-            // on them.
-            throw new IllegalStateException("an event that this replica does not know: " + event);
+            // The events listed above concern uncommitted entries or reads, which this replica does not use.
+            throw new IllegalStateException("Unhandled Raft event: " + event);
         }
         return this;
     }
@@ -351,8 +353,8 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
             leadingTerm = nowLeading;
         }
         if (term != changed.term() || !leader.equals(changed.leader())) {
-            // Their leader may have died with them. Of those that it has answered this comes too late, and says
-            // nothing.
+            // The old leader may have failed with these proposals. Proposers that already got its reply ignore this
+            // one.
             passedOn.forEach(open -> open.replyTo.tell(new ProposalOutcome.OutcomeUnknown(open.requestId)));
             passedOn.clear();
             term = changed.term();
@@ -370,9 +372,9 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         onProgress();
     }
 
-    // Applying.
+    // Applying entries
 
-    /** What is committed beyond it the leader has yet to say. */
+    /** Restores a snapshot. The leader has not yet reported what is committed beyond it. */
     private void onSnapshotInstalled(Snapshot snapshot) {
         state.restore(snapshot.state());
         reading = false;
@@ -406,7 +408,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
             try {
                 apply(entry);
             } catch (RuntimeException e) {
-                // All replicas meet the same entry: going on would mean to differ from those that understood it.
+                // Skipping the entry would make this replica diverge from those that can apply it.
                 return fail("entry " + entry.index() + " cannot be applied: " + e.getMessage(), e);
             }
         }
@@ -420,7 +422,10 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         state.resultOf(entry).ifPresent(result -> proposals.applied(entry, result));
     }
 
-    /** Half of it stays, so that who was away for a while finds what it missed. */
+    /**
+     * Truncates the log prefix if the log is too large. Half is kept, so that a briefly absent broker can catch up from
+     * the log.
+     */
     private void trimIfLong() {
         if (log != null && log.sizeBytes() > logBytesMax) {
             long first = log.firstIndex();
@@ -435,13 +440,13 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         Optional<String> damage = LogDamage.in(failed.cause);
         damage.ifPresent(problem -> raft.tell(new RaftCommand.Damaged(problem)));
         if (damage.isPresent() || LogClosedException.isIn(failed.cause)) {
-            reading = true; // no more, until it has another log
+            reading = true; // blocks further reads until the log is replaced
             return this;
         }
         return fail("its log cannot be read: " + failed.cause.getMessage(), failed.cause);
     }
 
-    /** After anything that the published state or the learners depend on. */
+    /** Publishes the state and updates the membership. Called after every change that either depends on. */
     private void onProgress() {
         long applied = state.metadata().appliedIndex();
         boolean knowsAll = known.areAllIn(applied);
@@ -449,7 +454,8 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
             caughtUp = true;
             getContext().getLog().info("Metadata: caught up at entry {}", applied);
         }
-        if (caughtUp || !view.caughtUp()) { // what an earlier life knew last is better than nothing
+        // until this instance has caught up, keep the state that the previous one published
+        if (caughtUp || !view.caughtUp()) {
             view.publish(new MetadataView.State(state.metadata(), caughtUp, Optional.empty()));
         }
         updateMembers();
@@ -483,7 +489,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         return brokers.stream().map(NodeId::new).collect(Collectors.toUnmodifiableSet());
     }
 
-    // The end.
+    // Termination
 
     private Behavior<ReplicaMessage> onRaftFailed(ChildFailed failed) {
         JournalOutOfSpace.publishIfIn(failed.getCause(), getContext().getSystem());
@@ -491,7 +497,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> onRaftEnded() {
-        return beginsAnew ? Behaviors.stopped() : fail("its Raft member has ended", null);
+        return beginsAnew ? Behaviors.stopped() : fail("its Raft member has stopped", null);
     }
 
     private Behavior<ReplicaMessage> onPostStop() {
@@ -500,7 +506,7 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> fail(String problem, @Nullable Throwable cause) {
-        getContext().getLog().error("This broker's replica of the cluster's metadata has failed: " + problem, cause);
+        getContext().getLog().error("This broker's metadata replica has failed: " + problem, cause);
         proposals.abandonAll();
         boolean earlierLifeKnewMore = view.caughtUp() && !caughtUp;
         view.publish(new MetadataView.State(

@@ -15,7 +15,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The cluster's metadata as what the entries of its group come to. */
+/** The Raft state machine of the metadata group. */
 public final class MetadataStateMachine implements StateMachine {
     private ClusterMetadata metadata;
 
@@ -33,7 +33,7 @@ public final class MetadataStateMachine implements StateMachine {
         resultOf(entry);
     }
 
-    /** Takes the next entry; what came of it, if it is a command. */
+    /** Applies the next entry and returns its result, if the entry is a command. */
     Optional<MetadataResult> resultOf(Entry entry) {
         if (entry.type() == EntryType.CONFIGURATION) {
             Membership membership = MembershipCodec.decode(entry.payload());

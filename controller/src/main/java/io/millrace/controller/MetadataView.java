@@ -6,23 +6,22 @@ import java.util.LinkedHashSet;
 import java.util.Optional;
 import java.util.Set;
 
-/**
- * The cluster's metadata as this broker knows it. Written by its {@link MetadataReplica} alone, read by anyone from any
- * thread.
- */
+/** This broker's view of the cluster metadata. Only its {@link MetadataReplica} writes it; any thread may read it. */
 public final class MetadataView {
 
     /**
-     * @param caughtUp whether the replica has, at some time since it started, known everything that was committed then.
-     *     Before, it may be arbitrarily old
-     * @param failure why it will not change any more; empty as long as all is well
+     * A published state.
+     *
+     * @param caughtUp whether the replica has been fully up to date at some point since it started. Until then the
+     *     metadata may be arbitrarily stale.
+     * @param failure why the view has stopped updating; empty while the replica is healthy
      */
     public record State(ClusterMetadata metadata, boolean caughtUp, Optional<String> failure) {}
 
     private final Set<ActorRef<State>> subscribers = new LinkedHashSet<>();
     private volatile State state = new State(ClusterMetadata.EMPTY, false, Optional.empty());
 
-    /** Its parts belong together, which those of two calls need not. */
+    /** Returns a consistent snapshot. Separate calls to the other accessors may see different states. */
     public State state() {
         return state;
     }
@@ -31,7 +30,9 @@ public final class MetadataView {
         return state.metadata();
     }
 
-    /** Whether the metadata has, since the broker started, been as new as the leader's; see {@link State#caughtUp}. */
+    /**
+     * Returns whether the metadata has caught up with the leader since the broker started. See {@link State#caughtUp}.
+     */
     public boolean caughtUp() {
         return state.caughtUp();
     }
@@ -40,7 +41,10 @@ public final class MetadataView {
         return state.failure();
     }
 
-    /** It gets the present state and every later one, in order, until it unsubscribes, which it must do before it ends. */
+    /**
+     * Sends the current state and every later one to the subscriber, in order. The subscriber must unsubscribe before
+     * it stops.
+     */
     public synchronized void subscribe(ActorRef<State> subscriber) {
         subscribers.add(subscriber);
         subscriber.tell(state);
@@ -50,7 +54,10 @@ public final class MetadataView {
         subscribers.remove(subscriber);
     }
 
-    /** Under the lock of {@link #subscribe}: else a new subscriber might get the present state after a later one. */
+    /**
+     * Publishes a state. It shares the lock of {@link #subscribe}, so that a new subscriber cannot receive states out
+     * of order.
+     */
     public synchronized void publish(State next) {
         if (!next.equals(state)) {
             state = next;

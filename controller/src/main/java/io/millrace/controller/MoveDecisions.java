@@ -24,7 +24,10 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** What the controller does about requests to move replicas, to drain brokers and to let them go: pure. */
+/**
+ * The controller's decisions on requests to reassign partitions, drain brokers and unregister brokers, as pure
+ * functions.
+ */
 final class MoveDecisions {
     private static final int STUCK_TOLD_MAX = 3;
 
@@ -42,7 +45,10 @@ final class MoveDecisions {
         return reassign(request, true, metadata, live, weights);
     }
 
-    /** @param chosen whether somebody wants just these brokers: then it stays so, whatever the cluster is moving the partition for */
+    /**
+     * @param explicit whether the user chose exactly these brokers. An automatic reassignment to the same target then
+     *     becomes a requested one, which is never reverted.
+     */
     private ControllerResult reassign(
             ControllerCommand.ReassignPartitions request,
             boolean chosen,
@@ -52,7 +58,7 @@ final class MoveDecisions {
         List<ReplicaMove> moves = new ArrayList<>();
         Set<List<Object>> named = new HashSet<>();
         if (request.destinations().isEmpty()) {
-            return refuse("no partition is named");
+            return refuse("no partitions were specified");
         }
         for (ControllerCommand.Destination destination : request.destinations()) {
             Optional<TopicMetadata> found = metadata.topic(destination.topic());
@@ -66,7 +72,7 @@ final class MoveDecisions {
             }
             String name = topic.name() + "-" + destination.partition();
             if (!named.add(List.of(topic.name(), destination.partition()))) {
-                return refuse(name + " is named twice");
+                return refuse(name + " is listed twice");
             }
             Optional<ControllerReply> problem = destination.brokers().isEmpty()
                     ? problemWithCancelling(topic, destination.partition())
@@ -123,7 +129,7 @@ final class MoveDecisions {
                 weights);
     }
 
-    /** It goes there already, but would be taken back if the reason for that passes. */
+    /** Returns whether an automatic reassignment is in progress. It would be reverted if its cause went away. */
     private static boolean isOfTheCluster(TopicMetadata topic, ControllerCommand.Destination destination) {
         return topic.reassignment(destination.partition())
                 .filter(known -> known.target().isPresent() && known.cause() != ReassignmentCause.REQUESTED)
@@ -135,32 +141,32 @@ final class MoveDecisions {
                 ? "cancelled"
                 : topic.target(destination.partition())
                         .filter(before -> !before.equals(destination.brokers()))
-                        .map(before -> "requested, instead of the move to " + ReplicaMove.ids(before))
+                        .map(before -> "requested, replacing the reassignment to " + ReplicaMove.ids(before))
                         .orElse("requested");
     }
 
-    /** Who moves a partition waits for that, and is not to find it somewhere else. What the cluster began to be even gives way. */
+    /**
+     * Rejects a request that would redirect a reassignment in progress, whose requester expects the original target.
+     * Reassignments started by rebalancing may be overridden.
+     */
     private static Optional<ControllerReply> conflict(TopicMetadata topic, ControllerCommand.Destination destination) {
         return topic.reassignment(destination.partition())
                 .filter(known -> known.target()
                         .filter(target -> !target.equals(destination.brokers()))
                         .isPresent())
                 .filter(known -> known.cause() != ReassignmentCause.BALANCE)
-                .map(known -> new ControllerReply.Refused(topic.name() + "-" + destination.partition()
-                        + " is already moving to "
-                        + ReplicaMove.ids(known.target().orElseThrow())
-                        + switch (known.cause()) {
-                            case DRAIN -> ", since a broker is drained";
-                            case LOSS -> ", since a broker is lost";
-                            case GROWTH -> ", since the cluster has grown";
+                .map(known -> new ControllerReply.Refused(topic.name() + "-" + destination.partition() + " is already being reassigned to " + ReplicaMove.ids(known.target().orElseThrow()) + switch (known.cause()) {
+                            case DRAIN -> " because a broker is draining";
+                            case BROKER_LOST -> " because a broker is lost";
+                            case CLUSTER_GROWTH -> " because the cluster has grown";
                             case REQUESTED, BALANCE -> "";
                         }
-                        + ": cancel that first, or replace it (--replace)"));
+                        + "; cancel that reassignment first, or replace it (--replace)"));
     }
 
     private static Optional<ControllerReply> problemWithCancelling(TopicMetadata topic, int partition) {
         return topic.target(partition).isEmpty()
-                ? Optional.of(new ControllerReply.Refused(topic.name() + "-" + partition + " is not being moved"))
+                ? Optional.of(new ControllerReply.Refused(topic.name() + "-" + partition + " is not being reassigned"))
                 : Optional.empty();
     }
 
@@ -177,24 +183,24 @@ final class MoveDecisions {
             } else if (!brokers.add(broker)) {
                 return Optional.of(new ControllerReply.Refused(name + " cannot have two replicas on broker " + broker));
             }
-            boolean isNew = !topic.isOn(broker, destination.partition()); // else it may stay, whatever its state is
+            // an existing replica may stay regardless of its broker's state
+            boolean isNew = !topic.isOn(broker, destination.partition());
             if (isNew && metadata.stateOf(broker) == BrokerState.DRAINING) {
-                return Optional.of(new ControllerReply.Refused("broker " + broker + " is drained"));
+                return Optional.of(new ControllerReply.Refused("broker " + broker + " is draining"));
             } else if (isNew && !live.contains(broker)) {
                 return Optional.of(new ControllerReply.Refused("broker " + broker + " cannot be reached"));
             }
         }
         List<Integer> replicas = topic.replicas(destination.partition());
         if (!live.containsMajorityOf(replicas)) {
-            return Optional.of(new ControllerReply.Refused(name + " is on brokers " + replicas
-                    + ", of which no majority can be reached, and nobody else can move it: start them first"));
+            return Optional.of(new ControllerReply.Refused(name + " cannot be reassigned because a majority of its brokers " + replicas + " is unreachable; start them first"));
         }
         return TopicSettings.of(topic.settings())
                 .problemWith(destination.brokers().size())
                 .map(problem -> new ControllerReply.Refused(name + ": " + problem));
     }
 
-    /** The mark is all that is written: the moves follow from it. */
+    /** Changes a broker's state. Only the state is written; the reassignments are derived from it later. */
     ControllerResult setState(
             ControllerCommand.SetBrokerState request,
             ClusterMetadata metadata,
@@ -227,7 +233,10 @@ final class MoveDecisions {
                 : new Submit(command, Optional.of(plan));
     }
 
-    /** By reasons, of which there are few, with the first partitions of each: {@code orders-0, orders-1, orders-2 and 57 more: 3 replicas, and …}. */
+    /**
+     * Lists the blocked partitions grouped by reason, for example {@code orders-0, orders-1, orders-2 and 57 more: 3
+     * replicas are needed, …}.
+     */
     private static String told(List<ReplicaMoves.Stuck> stuck) {
         Map<String, List<String>> partitions = new LinkedHashMap<>();
         stuck.forEach(one ->
@@ -255,10 +264,10 @@ final class MoveDecisions {
         }
         int replicas = metadata.replicasOn(broker);
         if (replicas > 0) {
-            return refuse("broker " + broker + " holds " + replicas + " replicas: drain it first");
+            return refuse("broker " + broker + " holds " + replicas + " replicas; drain it first");
         }
         if (live.contains(broker)) {
-            return refuse("broker " + broker + " is running: stop it first, or it would register again");
+            return refuse("broker " + broker + " is running; stop it first, or it will register again");
         }
         return new Submit(new MetadataCommand.UnregisterBroker(metadata.controllerEpoch(), broker));
     }

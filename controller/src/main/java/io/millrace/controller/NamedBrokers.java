@@ -8,19 +8,20 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Whether new partitions can be made on the brokers that a user names for them: pure. What is merely uneven is the user's to decide.
+ * Validates a user's replica assignment for new partitions. An assignment that is merely uneven is allowed. Pure.
  *
- * <p>Much as Kafka has it, which takes brokers that are down as well, if one of each partition's is up: there one in sync is enough to lead. Here a majority must
- * be up. Kafka knows no brokers that are drained: a replica there would be moved off again at once.
+ * <p>The rules follow Kafka's, with two differences. Kafka accepts brokers that are down if one replica of each
+ * partition is up, because one in-sync replica can lead; Raft needs a majority to be up. Draining brokers, which Kafka
+ * does not have, are rejected, because their replicas would be reassigned immediately.
  */
 final class NamedBrokers {
     private NamedBrokers() {}
 
     /**
-     * What is wrong with them, if anything is.
+     * Returns why the assignment is invalid, or empty if it is valid.
      *
      * @param first the number of the first new partition
-     * @param count how many new ones there are to be
+     * @param count the number of new partitions
      */
     static Optional<String> problemWith(
             List<List<Integer>> assignment,
@@ -30,11 +31,7 @@ final class NamedBrokers {
             ClusterMetadata metadata,
             LiveBrokers live) {
         if (assignment.size() != count) {
-            return Optional.of("brokers are named for " + assignment.size()
-                    + (assignment.size() == 1 ? " partition, " : " partitions, ")
-                    + (count == 0
-                            ? "and none is new"
-                            : "and the new ones are " + first + " to " + (first + count - 1)));
+            return Optional.of("the assignment lists " + assignment.size() + (assignment.size() == 1 ? " partition, " : " partitions, ") + (count == 0 ? "but none is being added" : "but the new partitions are " + first + " to " + (first + count - 1)));
         }
         return metadata.problemWith(first, assignment, replicationFactor).or(() -> IntStream.range(0, count)
                 .mapToObj(i -> problemNow(first + i, assignment.get(i), metadata, live))
@@ -48,16 +45,15 @@ final class NamedBrokers {
                 .filter(broker -> metadata.stateOf(broker) == BrokerState.DRAINING)
                 .findFirst();
         if (drained.isPresent()) {
-            return Optional.of("partition " + partition + ": broker " + drained.get() + " is drained");
+            return Optional.of("partition " + partition + ": broker " + drained.get() + " is draining");
         }
         long reachable = brokers.stream().filter(live::contains).count();
         return reachable > brokers.size() / 2
                 ? Optional.empty()
-                : Optional.of("partition " + partition + " could elect no leader: of brokers " + brokers + " only "
-                        + reachable + " can be reached");
+                : Optional.of("partition " + partition + " could not elect a leader: only " + reachable + " of brokers " + brokers + " can be reached");
     }
 
-    /** Whether the last partitions of the topic were made on just these brokers. */
+    /** Returns whether the topic's last partitions were created with exactly this assignment. */
     static boolean areThoseOf(List<List<Integer>> assignment, TopicMetadata topic) {
         int first = topic.partitionCount() - assignment.size();
         return first >= 0

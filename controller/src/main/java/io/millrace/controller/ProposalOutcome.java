@@ -7,17 +7,17 @@ import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.partition.replica.ControlMessage;
 
 /**
- * What became of a proposed metadata command. Exactly one for each, unless the replica that took it, or a message on the
- * way to or from it, is lost: whoever proposes needs a time limit of his own.
+ * The outcome of a proposed metadata command. Each proposal gets one, unless the replica fails or a message is lost, so
+ * the proposer needs its own timeout.
  */
 public sealed interface ProposalOutcome extends ControlMessage {
     long requestId();
 
     /**
-     * Committed, and applied on the broker that leads the metadata.
+     * The command is committed and has been applied on the metadata leader.
      *
-     * @param index of its log entry
-     * @param result which may be a refusal
+     * @param index the index of its log entry
+     * @param result the result, which may be a rejection
      */
     @SerialName("metadata-outcome.applied")
     record Applied(
@@ -44,19 +44,19 @@ public sealed interface ProposalOutcome extends ControlMessage {
                     MetadataResult result)
             implements ProposalOutcome {}
 
-    /** Surely not done: nobody leads the metadata just now, as far as is known here. */
+    /** The command was not appended, because no metadata leader is known. */
     @SerialName("metadata-outcome.no-leader")
     record NoLeader(long requestId) implements ProposalOutcome {}
 
-    /** Surely not done: so many proposals wait already. */
+    /** The command was not appended, because too many proposals are pending. */
     @SerialName("metadata-outcome.overloaded")
     record Overloaded(long requestId, int limit) implements ProposalOutcome {}
 
-    /** Surely not done: the replica has stopped for good. */
+    /** The command was not appended, because the replica has failed. */
     @SerialName("metadata-outcome.replica-failed")
     record ReplicaFailed(long requestId, String problem) implements ProposalOutcome {}
 
-    /** Leadership was lost after the command was appended: it may yet be committed, or be gone. */
+    /** Leadership was lost after the command was appended. It may or may not be committed. */
     @SerialName("metadata-outcome.outcome-unknown")
     record OutcomeUnknown(long requestId) implements ProposalOutcome {}
 }

@@ -7,11 +7,11 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * The proposals whose outcome is open, and who waits for it. Each gets one outcome.
+ * The metadata proposals that are waiting for their outcome. Each gets exactly one.
  *
  * <pre>
- *   opened ──appended at i──▶ awaiting commit of i ──applied──▶ Applied
- *     │ refused ▶ NoLeader          │ leadership lost ▶ OutcomeUnknown
+ * registered ──appended at i──▶ awaiting commit of i ──applied──▶ Applied
+ *     │ rejected ▶ NoLeader          │ leadership lost ▶ OutcomeUnknown
  * </pre>
  */
 final class Proposals {
@@ -30,7 +30,7 @@ final class Proposals {
         return awaitingAppend.size() + awaitingCommit.size() >= limit;
     }
 
-    /** The id to propose it under. */
+    /** Registers a proposal and returns its id. */
     long open(long term, long requestId, ActorRef<ProposalOutcome> replyTo) {
         lastProposalId++;
         awaitingAppend.put(lastProposalId, new Waiter(term, requestId, replyTo));
@@ -38,9 +38,10 @@ final class Proposals {
     }
 
     /**
-     * The leader of a term keeps what it appended in it, so an index tells the proposal as long as that term lasts.
+     * Records a proposal's index. A leader never overwrites its own entries, so the index identifies the proposal for
+     * the rest of the term.
      *
-     * @param leadingTerm the term that this replica leads in now; 0 if none
+     * @param leaderTerm the term in which this replica is currently the leader; 0 if it is not
      */
     void appended(long proposalId, long index, long leadingTerm) {
         Waiter waiter = awaitingAppend.remove(proposalId);
@@ -73,7 +74,7 @@ final class Proposals {
         }
     }
 
-    /** What is not appended yet will still be answered by the member that was asked. */
+    /** Fails the appended proposals. Those not yet appended still get a response from the Raft member. */
     void leadershipLost() {
         awaitingCommit
                 .values()
@@ -81,7 +82,7 @@ final class Proposals {
         awaitingCommit.clear();
     }
 
-    /** Nothing more will be heard of any. */
+    /** Fails all proposals with an unknown outcome. */
     void abandonAll() {
         leadershipLost();
         awaitingAppend

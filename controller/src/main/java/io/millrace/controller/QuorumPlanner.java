@@ -45,7 +45,7 @@ final class QuorumPlanner {
     }
 
     /**
-     * The change that the controller makes without a request; empty if the target is right.
+     * Returns the change that the controller makes without a request, or empty if the target is correct.
      *
      * @param lost brokers that have been unreachable for longer than the replacement delay
      */
@@ -58,7 +58,7 @@ final class QuorumPlanner {
         return target.equals(quorum.target()) ? Optional.empty() : Optional.of(command(target, quorum.excluded()));
     }
 
-    /** An operator's request to make a broker a voter. */
+    /** Decides on an operator's request to make a broker a voter. */
     ControllerResult add(int broker) {
         if (metadata.broker(broker).isEmpty()) {
             return new Respond(new ControllerReply.UnknownBroker(broker));
@@ -75,7 +75,10 @@ final class QuorumPlanner {
         return submitIfSafe(with(quorum.target(), broker), without(quorum.excluded(), broker));
     }
 
-    /** An operator's request to demote a voter. Another broker replaces it if the quorum would become too small. */
+    /**
+     * Decides on an operator's request to demote a voter. Another broker replaces it if the quorum would become too
+     * small.
+     */
     ControllerResult remove(int broker) {
         if (!quorum.target().contains(broker)) {
             boolean known = metadata.broker(broker).isPresent() || quorum.includes(broker);
@@ -91,7 +94,7 @@ final class QuorumPlanner {
                 : submitIfSafe(target, excluded);
     }
 
-    /** Why a broker that is marked as draining could not be stopped afterwards; empty if it could. */
+    /** Returns why a draining broker could not be stopped afterwards, or empty if it could. */
     Optional<String> drainProblem(int broker) {
         NavigableSet<Integer> target = plan(
                 quorum.target(), quorum.excluded(), Set.of(), quorum.target().size());
@@ -99,8 +102,7 @@ final class QuorumPlanner {
                 .filter(voter -> live.contains(voter) && !metadata.draining().contains(voter))
                 .toList();
         return target.contains(broker) && left.size() <= target.size() / 2
-                ? Optional.of("without it, only " + left + " of the metadata voters " + target
-                        + " would be left, which is no majority; start or undrain the others, or add a broker first")
+                ? Optional.of("without it, only " + left + " of the metadata voters " + target + " would be left, which is not a majority; start or undrain the others, or add a broker first")
                 : Optional.empty();
     }
 

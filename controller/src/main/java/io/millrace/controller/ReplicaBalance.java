@@ -14,56 +14,59 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Spreads replicas evenly over the brokers, when asked to or by itself. Part of the {@link Controller}'s actor.
+ * The part of the {@link Controller} actor that balances replicas across brokers, on request or automatically.
  *
- * <p>The metadata says whether that goes on, and which moves are under way for it: so the next controller goes on where this one
- * ends. What partitions weigh it learns anew.
+ * <p>The metadata records whether a rebalance is running and which reassignments belong to it, so the next controller
+ * can resume it. That controller learns the partition weights from new load reports.
  */
 final class ReplicaBalance {
-    /** Enough to see what it would come to. */
+    /** Enough to show the outcome of a plan. */
     private static final int MOVES_MAX = 1_000;
 
-    /** So many cycles in a row it must be advised before it is done unasked: a load that comes and goes moves nothing. */
+    /**
+     * Consecutive cycles in which a rebalance must be advised before it starts automatically. This ignores short load
+     * spikes.
+     */
     private static final int ADVISED_CYCLES = 6;
 
     private final Supplier<ControllerSettings.Moves> settings;
 
     /**
-     * While it goes on, as they were when it began: who leads a partition that was moved reports less for it at first than passes
-     * there, and its broker would be given more and more. Empty for a controller that has taken over in the middle of it and waits
-     * for what brokers report.
+     * The partition weights, frozen when the rebalance starts. The new leader of a reassigned partition underreports
+     * its load at first, so live weights would keep sending replicas to that broker. Empty on a controller that took
+     * over mid-rebalance and has no reports yet.
      */
     private Optional<ReplicaWeights> weights = Optional.empty();
 
-    /** Nothing more is to be done for it, by the latest look. */
+    /** Whether the latest check found nothing left to do. */
     private boolean isDone;
 
     private int advisedCycles;
-    /** By the latest cycle. */
+    /** What blocked rebalancing in the latest cycle, if anything. */
     private Optional<String> obstacle = Optional.empty();
 
     private String evenness = "";
 
-    /** @param settings asked each time */
+    /** @param settings read on every use */
     ReplicaBalance(Supplier<ControllerSettings.Moves> settings) {
         this.settings = settings;
     }
 
-    /** It rules no more. */
+    /** Resets the state when the controller is no longer active. */
     void forget() {
         weights = Optional.empty();
         isDone = false;
         advisedCycles = 0;
     }
 
-    /** What is to be said of it to people. */
+    /** Returns a human-readable status. */
     String state(ClusterMetadata metadata) {
         return metadata.rebalancing()
-                ? "moves replicas" + obstacle.map(why -> ", but waits: " + why).orElse("")
+                ? "rebalancing" + obstacle.map(why -> ", but blocked: " + why).orElse("")
                 : obstacle.map(why -> "waits: " + why).orElse(evenness);
     }
 
-    /** What would be done. */
+    /** Returns the plan for a dry run. */
     ControllerReply planned(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights now) {
         ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.full(), now, MOVES_MAX);
         return plan.obstacle().isPresent()
@@ -71,7 +74,7 @@ final class ReplicaBalance {
                 : told(plan, metadata, metadata.rebalancing());
     }
 
-    /** @param mode begin or stop */
+    /** @param mode {@code BEGIN} or {@code STOP} */
     ControllerResult decide(
             ControllerCommand.RebalanceReplicas.Mode mode,
             ClusterMetadata metadata,
@@ -92,9 +95,9 @@ final class ReplicaBalance {
                 new MetadataCommand.SetRebalancing(metadata.controllerEpoch(), begins), Optional.of(told));
     }
 
-    /** It may last: nobody is to try again until it does not. */
+    /** Returns a non-retriable rejection, because the condition may last a long time. */
     private static ControllerReply refused(String obstacle) {
-        return new ControllerReply.Refused("nothing is moved to even out what brokers carry while " + obstacle);
+        return new ControllerReply.Refused("replicas cannot be rebalanced while " + obstacle);
     }
 
     private static ControllerReply.ReplicasPlanned told(
@@ -110,15 +113,15 @@ final class ReplicaBalance {
             weights = Optional.of(now);
         }
         obstacle = plan.obstacle();
-        evenness = plan.advised() ? "uneven: " + plan.moves().get(0).reason() : "even enough";
+        evenness = plan.advised() ? "uneven: " + plan.moves().get(0).reason() : "balanced";
     }
 
-    /** The next moves, most important first; more than may begin at the same time. */
+    /** Returns the next reassignments, most important first. There may be more than the concurrency limit allows. */
     List<ReplicaMove> next(ClusterMetadata metadata, LiveBrokers live) {
         isDone = false;
         List<ReplicaMove> back = back(metadata);
         if (!metadata.rebalancing()) {
-            return back; // it was stopped
+            return back; // the rebalance was stopped
         }
         advisedCycles = 0;
         if (weights.isEmpty()) {
@@ -131,12 +134,15 @@ final class ReplicaBalance {
         return plan.moves();
     }
 
-    /** Whether the metadata is to say that it goes on and does not yet, or the other way round; to be asked when there are no moves. */
+    /**
+     * Returns whether the metadata's rebalancing flag should be toggled. Call this only when there are no reassignments
+     * to start.
+     */
     boolean isToChange(ClusterMetadata metadata) {
         return metadata.rebalancing() ? isDone : settings.get().balanced() && advisedCycles >= ADVISED_CYCLES;
     }
 
-    /** What would undo the moves that are under way for it. */
+    /** Returns the reassignments that revert the rebalancing ones in progress. */
     private static List<ReplicaMove> back(ClusterMetadata metadata) {
         List<ReplicaMove> back = new ArrayList<>();
         for (TopicMetadata topic : metadata.topics().values()) {
@@ -149,7 +155,7 @@ final class ReplicaBalance {
                             topic.wanted(partition),
                             topic.replicas(partition),
                             ReassignmentCause.REQUESTED,
-                            "moving replicas to even them out was stopped"));
+                            "the rebalance was stopped"));
                 }
             });
         }

@@ -1,6 +1,8 @@
 package io.millrace.controller;
 
-/** What came of something, in a few words, for the log and for people who ask; an assignment of thousands of partitions is not among them. */
+/**
+ * Formats replies as short summaries for the log and for operators. It omits bulky data such as partition assignments.
+ */
 final class ReplyWords {
     private ReplyWords() {}
 
@@ -22,17 +24,17 @@ final class ReplyWords {
         } else if (reply instanceof ControllerReply.Plan plan) {
             return DecisionLog.describe(plan.moves());
         } else if (reply instanceof ControllerReply.LeadersPlanned planned) {
-            return planned.moves().size() + " leaders to be moved";
+            return planned.moves().size() + " leadership transfers planned";
         } else if (reply instanceof ControllerReply.LeaderTransferred done) {
             return done.topic() + "-" + done.partition() + " is led by broker " + done.brokerId();
         } else if (reply instanceof ControllerReply.Description description) {
             return description.phase() + " in epoch " + description.epoch();
         } else if (reply instanceof ControllerReply.Unavailable not) {
-            return "not done: " + not.problem();
+            return "not executed: " + not.problem();
         } else if (reply instanceof ControllerReply.OutcomeUnknown) {
-            return "perhaps done, perhaps not";
+            return "outcome unknown";
         } else if (reply instanceof ControllerReply.NoSuchRequest) {
-            return "no such request waits";
+            return "no such request is pending";
         }
         return "refused: " + whyRefused(reply);
     }
@@ -43,15 +45,13 @@ final class ReplyWords {
         } else if (reply instanceof ControllerReply.VoterChangeRefused r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
-            return "broker " + r.brokerId() + " does not lead " + r.topic() + "-" + r.partition() + ": "
-                    + r.why().text();
+            return "cannot transfer leadership of " + r.topic() + "-" + r.partition() + " to broker " + r.brokerId() + ": " + r.why().text();
         } else if (reply instanceof ControllerReply.InvalidTopicName r) {
             return "the name '" + r.name() + "' " + r.problem();
         } else if (reply instanceof ControllerReply.InvalidPartitions r) {
-            return r.partitions() + " partitions, of " + r.limit() + " at most";
+            return "invalid partition count " + r.partitions() + "; the limit is " + r.limit();
         } else if (reply instanceof ControllerReply.InvalidReplicationFactor r) {
-            return "replication factor " + r.replicationFactor() + ", and " + r.brokers()
-                    + " brokers could take a replica";
+            return "invalid replication factor " + r.replicationFactor() + "; " + r.brokers() + " brokers are available";
         } else if (reply instanceof ControllerReply.InvalidTopicSettings r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.InvalidAssignment r) {
@@ -63,30 +63,30 @@ final class ReplyWords {
         } else if (reply instanceof ControllerReply.TopicExists r) {
             return "topic " + r.name() + " exists";
         } else if (reply instanceof ControllerReply.UnknownTopic r) {
-            return "there is no topic " + r.name();
+            return "unknown topic " + r.name();
         } else if (reply instanceof ControllerReply.UnknownPartition r) {
-            return "there is no " + r.topic() + "-" + r.partition() + ": it has " + r.partitions() + " partitions";
+            return "unknown partition " + r.topic() + "-" + r.partition() + "; the topic has " + r.partitions() + " partitions";
         } else if (reply instanceof ControllerReply.UnknownBroker r) {
-            return "there is no broker " + r.brokerId();
+            return "unknown broker " + r.brokerId();
         } else if (reply instanceof ControllerReply.WrongCluster r) {
             return "this is cluster " + r.expected() + ", not " + r.actual();
         } else if (reply instanceof ControllerReply.BrokerIdTaken r) {
-            return "broker id " + r.brokerId() + " is used at " + r.by();
+            return "broker id " + r.brokerId() + " is in use at " + r.by();
         }
-        throw new IllegalStateException("no words for " + reply);
+        throw new IllegalStateException("Unhandled reply: " + reply);
     }
 
-    /** Of what was not applied. */
+    /** Formats the outcome of a proposal that was not applied. */
     static String of(ProposalOutcome outcome) {
         if (outcome instanceof ProposalOutcome.NoLeader) {
-            return "nobody leads the metadata";
+            return "the metadata group has no leader";
         } else if (outcome instanceof ProposalOutcome.Overloaded overloaded) {
-            return overloaded.limit() + " changes of the metadata wait already";
+            return overloaded.limit() + " metadata changes are already pending";
         } else if (outcome instanceof ProposalOutcome.ReplicaFailed failed) {
-            return "the replica of the metadata has failed: " + failed.problem();
+            return "the metadata replica has failed: " + failed.problem();
         } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
-            return "the metadata has lost its leader: perhaps done, perhaps not";
+            return "the metadata group lost its leader; the outcome is unknown";
         }
-        throw new IllegalStateException("no words for " + outcome);
+        throw new IllegalStateException("Unhandled outcome: " + outcome);
     }
 }

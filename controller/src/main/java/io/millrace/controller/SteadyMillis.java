@@ -3,7 +3,10 @@ package io.millrace.controller;
 import java.time.Clock;
 import java.util.function.LongSupplier;
 
-/** Milliseconds that go on when the clock they are taken from is set back: for how long things last, not for what people read. */
+/**
+ * A millisecond clock that never goes backward, even if the underlying clock is set back. Use it for durations, not for
+ * display.
+ */
 final class SteadyMillis implements LongSupplier {
     private final Clock clock;
     private long read;

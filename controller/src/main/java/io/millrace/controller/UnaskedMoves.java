@@ -9,19 +9,19 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Which replicas the controller moves although nobody asks for just that, one step at a time: first the metadata voters, then off brokers that are drained or lost, then to
- * even out what brokers carry. The rest follows when something of it is done.
+ * Chooses the controller's next automatic change, one step at a time. Metadata voters come first, then reassignments
+ * away from draining or lost brokers, then rebalancing. Further steps follow as earlier ones complete.
  */
 final class UnaskedMoves {
-    /** @param what it is, for people */
+    /** @param description a human-readable summary */
     record Step(String what, MetadataCommand command) {}
 
     private UnaskedMoves() {}
 
     /**
-     * What to do next; empty if there is nothing, or what is under way has to be done first.
+     * Returns the next step, or empty if there is nothing to do or reassignments in progress must finish first.
      *
-     * @param lost brokers that are given up
+     * @param lost the brokers that have been down for longer than the replacement delay
      */
     static Optional<Step> next(
             ClusterMetadata metadata,
@@ -53,7 +53,7 @@ final class UnaskedMoves {
         if (all.isEmpty() && balance.isToChange(metadata)) {
             boolean begins = !metadata.rebalancing();
             return Optional.of(new Step(
-                    begins ? "replicas are to be evened out" : "replicas are as even as they can be",
+                    begins ? "start rebalancing replicas" : "replica rebalancing is complete",
                     new MetadataCommand.SetRebalancing(metadata.controllerEpoch(), begins)));
         }
         return Optional.empty();

@@ -16,7 +16,7 @@ class AbsentBrokersTest {
     }
 
     @Test
-    void timeCountsFromWhenABrokerIsMissed() {
+    void downtimeCountsFromTheFirstMissedCheck() {
         look(10, 1, 2, 3);
         look(10, 1, 2);
         assertThat(absent.awayFor(9_000)).containsExactly(3);
@@ -24,7 +24,7 @@ class AbsentBrokersTest {
     }
 
     @Test
-    void whoComesBackBeginsAnew() {
+    void downtimeResetsWhenTheBrokerReturns() {
         look(10, 1, 2);
         look(1, 1, 2, 3);
         look(3, 1, 2);
@@ -33,7 +33,7 @@ class AbsentBrokersTest {
     }
 
     @Test
-    void aJumpOfTheClockIsNoAbsence() {
+    void clockJumpDoesNotCountAsDowntime() {
         look(1, 1, 2);
         nowMillis += 3_600_000;
         look(1, 1, 2);
@@ -46,7 +46,7 @@ class AbsentBrokersTest {
     }
 
     @Test
-    void whoIsNotRegisteredAnyMoreIsForgotten() {
+    void unregisteredBrokerIsNoLongerTracked() {
         look(5, 1, 2);
         absent.look(Set.of(1, 2), Set.of(1, 2), nowMillis);
         assertThat(absent.awayFor(0)).isEmpty();

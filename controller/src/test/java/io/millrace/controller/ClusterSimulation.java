@@ -19,13 +19,14 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A whole cluster but for its actors, from one seed: five brokers, of which each loses all that is on it at once; the metadata and every partition as
- * real Raft groups; controllers that decide by the real rules from their own broker's replica of the metadata; an operator, and clients.
+ * A deterministic simulation of a whole cluster, without actors. It has five brokers, each of which can lose all its
+ * data at once. The metadata and every partition are real Raft groups. Controllers run the real decision logic against
+ * their broker's metadata replica. An operator and clients generate requests.
  *
- * <p>{@link ControllerSimulation} has no logs, and so runs many more decisions in a second.
+ * <p>{@link ControllerSimulation} has no logs and therefore runs many more decisions per second.
  */
 public final class ClusterSimulation {
-    /** Before the faults of a seed end. */
+    /** The number of events per seed before fault injection stops. */
     static final long EVENTS = 20_000;
 
     private static final int BROKERS = 5;
@@ -36,7 +37,7 @@ public final class ClusterSimulation {
     private static final long REST_MILLIS_MAX = 180_000;
     private static final long READ_MILLIS_MAX = 20_000;
 
-    /** @param topicId its topic's, which no other topic of that name has */
+    /** @param topicId distinguishes the topic from others with the same name */
     record GroupName(String topic, long topicId, int partition) {
         Optional<TopicMetadata> topicIn(ClusterMetadata metadata) {
             return metadata.topic(topic).filter(known -> known.id() == topicId && known.hasPartition(partition));
@@ -48,7 +49,7 @@ public final class ClusterSimulation {
     private final SimulatedBrokers<SimulatedBroker> brokers;
     private final CommandHistory commands;
     private final SimulatedGroup metadataGroup;
-    /** Of partitions that there are. */
+    /** The Raft groups of the partitions. */
     private final NavigableMap<GroupName, SimulatedGroup> groups =
             new TreeMap<>(Comparator.comparing(GroupName::topicId).thenComparing(GroupName::partition));
 
@@ -59,7 +60,7 @@ public final class ClusterSimulation {
     ClusterSimulation(long seed) {
         this.random = new Random(seed);
         this.brokers = new SimulatedBrokers<>(seed, BROKERS, id -> new SimulatedBroker(id, this));
-        // A cluster that may lose a disk needs three voters at all times. Half of the others grow from one voter.
+        // A cluster that may lose a disk needs three voters at all times. Half of the other runs grow from one voter.
         Set<Integer> initialVoters = brokers.losesDisks() || random.nextBoolean() ? Set.of(1, 2, 3) : Set.of(1);
         // Five voters may lose two disks, but not just before a cancelled promotion leaves four.
         this.quorumSize = !brokers.losesDisks() && random.nextInt(3) == 0 ? 5 : 3;
@@ -69,7 +70,10 @@ public final class ClusterSimulation {
         brokers.start();
     }
 
-    /** What finds the bug that is in the classes that this one was loaded with, and in how many seeds; null if nothing does. */
+    /**
+     * Runs seeds until one fails, for mutation testing. Returns the violated property and the seed count, or null if
+     * all pass.
+     */
     public static @Nullable String hunt(long seeds) {
         for (long seed = 1; seed <= seeds; seed++) {
             try {
@@ -83,7 +87,7 @@ public final class ClusterSimulation {
         return null;
     }
 
-    /** A partition's group is there from the entry on that makes it, and as long as its topic. */
+    /** Creates a partition's group when its metadata entry is applied, and ends it when its topic is deleted. */
     private void follow(ClusterMetadata metadata) {
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
@@ -103,7 +107,7 @@ public final class ClusterSimulation {
         });
     }
 
-    // ------------------------------------------------------------------------------------------- for brokers
+    // Used by the simulated brokers
 
     SimulatedBrokers<SimulatedBroker> brokers() {
         return brokers;
@@ -133,7 +137,7 @@ public final class ClusterSimulation {
         leaderMoves++;
     }
 
-    /** That controllers wanted, whatever came of them. */
+    /** Returns the number of leadership transfers that controllers attempted. */
     long leaderMoves() {
         return leaderMoves;
     }
@@ -146,7 +150,7 @@ public final class ClusterSimulation {
         return ++controllers;
     }
 
-    // --------------------------------------------------------------------------------------------------------- running
+    // Running
 
     void run(long events) {
         long end = brokers.eventCount() + events;
@@ -160,7 +164,7 @@ public final class ClusterSimulation {
         }
     }
 
-    /** The operator asks whoever takes himself for the controller; those that do not say nothing. */
+    /** Sends a random operator request to every broker. Brokers that do not run a controller ignore it. */
     private void wish() {
         (random.nextInt(4) == 0 ? operator.changeVoter(commands.latest()) : operator.wish(commands.latest()))
                 .filter(request -> !(request instanceof ControllerCommand.CreateTopic) || partitions() < PARTITIONS_MAX)
@@ -178,7 +182,7 @@ public final class ClusterSimulation {
                 .sum();
     }
 
-    /** The faults end, and nobody wants anything any more: all that was begun comes to its end, and all records are there. */
+    /** Stops faults and requests, then checks that all operations complete and all records are readable. */
     void heal() {
         brokers.heal();
         brokers.runUntil(
@@ -193,7 +197,7 @@ public final class ClusterSimulation {
         }
     }
 
-    /** Once a second, as a client tries again: a leader that is handing over takes nothing. */
+    /** Retries a write once per second, as a client would. A leader rejects writes during a leadership transfer. */
     private void writeTo(SimulatedGroup group) {
         long acknowledged = group.acknowledgedCount();
         long[] dueMicros = {0};
@@ -224,7 +228,7 @@ public final class ClusterSimulation {
                 Samples.live(brokerIds().stream().mapToInt(id -> id).toArray()),
                 (topic, partition) -> brokersOf(new GroupName(topic.name(), topic.id(), partition))));
         if (metadata.brokers().size() < BROKERS) {
-            all.add("registered are only " + metadata.brokers().keySet());
+            all.add("the only registered brokers are " + metadata.brokers().keySet());
         }
         MetadataQuorum quorum = metadata.quorum();
         if (!quorum.voters().equals(quorum.target()) || !quorum.recovering().isEmpty()) {
@@ -246,13 +250,13 @@ public final class ClusterSimulation {
         }
         living().stream()
                 .filter(group -> !group.isWhole())
-                .forEach(group -> all.add(group.name() + " has no leader, or a member that lacks something"));
+                .forEach(group -> all.add(group.name() + " has no leader or has a lagging member"));
         groups.forEach((name, group) -> brokerIds().stream()
                 .filter(id -> group.isOnDiskOf(id)
                         && name.topicIn(metadata)
                                 .filter(topic -> topic.isOn(id, name.partition()))
                                 .isEmpty())
-                .forEach(id -> all.add("broker " + id + " has still something of " + group.name())));
+                .forEach(id -> all.add("broker " + id + " still has data of " + group.name())));
         return all;
     }
 

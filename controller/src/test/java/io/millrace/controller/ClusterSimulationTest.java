@@ -4,13 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** Controllers, metadata and partitions as Raft groups, on brokers that fail. {@code docs/simulation.md} tells how to run it for longer. */
+/**
+ * Simulates controllers, the metadata group and partitions on failing brokers. Set {@code millrace.sim.cluster.seeds}
+ * for a longer run.
+ */
 class ClusterSimulationTest {
     private static final long FIRST = Long.getLong("millrace.sim.cluster.from", 1);
     private static final long SEEDS = Long.getLong("millrace.sim.cluster.seeds", 100);
 
     @Test
-    void nothingIsLostAndInTheEndAllIsWhereItShallBe() {
+    void noDataIsLostAndTheClusterConverges() {
         long startNanos = System.nanoTime();
         long events = 0;
         double virtualHours = 0;
@@ -33,7 +36,7 @@ class ClusterSimulationTest {
         }
         double seconds = (System.nanoTime() - startNanos) / 1e9;
         System.out.printf(
-                "%d seeds, %d events, %.1f h of virtual time, %d commands, %d of them of controllers that were superseded, %d leaders to be moved, %d voter changes, %d requests acknowledged, %.1f s%n",
+                "%d seeds, %d events, %.1f h of virtual time, %d commands (%d from superseded controllers), " + "%d leadership transfers, %d voter changes, %d requests acknowledged, %.1f s%n",
                 SEEDS, events, virtualHours, commands, stale, leaderMoves, voterChanges, acknowledged, seconds);
         assertThat(commands).isGreaterThan(20 * SEEDS);
         assertThat(stale).isPositive();
@@ -43,7 +46,7 @@ class ClusterSimulationTest {
     }
 
     @Test
-    void theSameSeedGivesTheSameHistory() {
+    void sameSeedProducesTheSameHistory() {
         assertThat(historyOf(1)).isEqualTo(historyOf(1)).isNotEqualTo(historyOf(2));
     }
 

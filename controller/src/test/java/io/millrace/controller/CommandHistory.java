@@ -22,13 +22,13 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All commands that controllers ever proposed, and what came of those that were committed, with knowledge that no broker has. An entry of
- * the simulated log has the command's number.
+ * A global record of all proposed commands and the results of the committed ones. Entries in the simulated log hold
+ * only a command's number.
  */
 final class CommandHistory {
     private record Proposed(SimulatedController by, MetadataCommand command) {}
 
-    /** @param index of its entry */
+    /** @param index the index of the command's entry */
     record Outcome(long index, MetadataResult result) {}
 
     private final SimulatedBrokers<SimulatedBroker> brokers;
@@ -41,7 +41,7 @@ final class CommandHistory {
     private int stale;
     private int voterChanges;
 
-    /** @param changes hears of each state once */
+    /** @param changes receives each new state once */
     CommandHistory(
             SimulatedBrokers<SimulatedBroker> brokers, Set<Integer> initialVoters, Consumer<ClusterMetadata> changes) {
         this.initialVoters = initialVoters;
@@ -53,17 +53,17 @@ final class CommandHistory {
         proposed.put(number, new Proposed(by, command));
     }
 
-    /** Empty if it is not applied anywhere. */
+    /** Returns a command's outcome, or empty if no replica has applied it. */
     Optional<Outcome> outcomeOf(long number) {
         return Optional.ofNullable(outcomes.get(number));
     }
 
-    /** As the broker has it that knows most. */
+    /** Returns the most recent metadata on any broker. */
     ClusterMetadata latest() {
         return latest;
     }
 
-    /** Whose claim was committed last. */
+    /** Returns the controller whose claim was committed last. */
     @Nullable SimulatedController ruling() {
         return ruling;
     }
@@ -72,14 +72,14 @@ final class CommandHistory {
         return outcomes.size();
     }
 
-    /** Commands of controllers that had been superseded. */
+    /** Returns the number of commands from superseded controllers. */
     int stale() {
         return stale;
     }
 
     private void applied(long number, long index, MetadataResult result, ClusterMetadata now) {
         if (index <= latest.appliedIndex()) {
-            return; // by another replica, before: that these are equal is checked for any state machine
+            return; // another replica already applied it; the simulator checks separately that replicas agree
         }
         SimulatedController by = proposed(number).by();
         outcomes.put(number, new Outcome(index, result));
@@ -90,7 +90,7 @@ final class CommandHistory {
             brokers.check(
                     isStale || by == ruling,
                     Property.CONTROLLERS_IN_TURN,
-                    "%s came of %s of %s, and %s rules",
+                    "result %s for command %s from %s, but the active controller is %s",
                     result,
                     proposed(number).command(),
                     by,
@@ -113,7 +113,7 @@ final class CommandHistory {
         }
     }
 
-    /** The number of promotions and demotions in the metadata group. */
+    /** Returns the number of promotions and demotions in the metadata group. */
     int voterChanges() {
         return voterChanges;
     }
@@ -136,7 +136,7 @@ final class CommandHistory {
         }
     }
 
-    /** The real state machine of the metadata, for the simulated log. */
+    /** Adapts the real metadata state machine to the simulated log. */
     final class Machine implements StateMachine {
         private final MetadataStateMachine state = new MetadataStateMachine(initialVoters);
 

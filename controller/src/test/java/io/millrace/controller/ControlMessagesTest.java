@@ -36,7 +36,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What brokers say to each other survives Akka's Jackson serializer. */
+/** Tests that inter-broker messages round-trip through Akka's Jackson serializer. */
 class ControlMessagesTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
     private static final ActorRef<ControllerReply> ASKER =
@@ -122,7 +122,7 @@ class ControlMessagesTest {
                                 new TreeMap<>(Map.of(
                                         0,
                                         new Reassignment(
-                                                List.of(1), Optional.of(List.of(2)), ReassignmentCause.LOSS, 8)))),
+                                                List.of(1), Optional.of(List.of(2)), ReassignmentCause.BROKER_LOST, 8)))),
                         9),
                 new ControllerReply.TopicDeleted("orders", 7, 9),
                 new ControllerReply.BrokerRegistered("c", 9),
@@ -146,14 +146,14 @@ class ControlMessagesTest {
                 new ControllerReply.VoterChangeRefused("no"),
                 new ControllerReply.Description(
                         1,
-                        "RULING",
+                        "ACTIVE",
                         4,
                         Optional.of(Instant.parse("2026-01-02T03:04:05.678Z")),
                         2,
                         3,
                         4,
-                        "even enough",
-                        "moves replicas",
+                        "balanced",
+                        "rebalancing",
                         List.of(new ControllerReply.Decision(Instant.EPOCH, 4, "create", "created"))),
                 new ControllerReply.Description(1, "CLAIMING", 0, Optional.empty(), 0, 0, 0, "", "", List.of()),
                 new ControllerReply.LeaderTransferred("orders", 3, 2),
@@ -227,7 +227,7 @@ class ControlMessagesTest {
 
     @ParameterizedTest
     @MethodSource("messages")
-    void aMessageArrivesAsItWasSent(ControlMessage message) {
+    void messageRoundTrips(ControlMessage message) {
         Serialization serialization = SerializationExtension.get(Adapter.toClassic(KIT.system()));
         assertThat(serialization.findSerializerFor(message)).isInstanceOf(NamedCborSerializer.class);
 
@@ -236,7 +236,7 @@ class ControlMessagesTest {
     }
 
     @Test
-    void everyKindOfMessageIsTriedAbove() {
+    void everyMessageTypeIsCovered() {
         assertThat(kinds(commands())).containsExactlyInAnyOrderElementsOf(sentKindsOf(ControllerCommand.class));
         assertThat(kinds(replies())).containsExactlyInAnyOrderElementsOf(sentKindsOf(ControllerReply.class));
         assertThat(kinds(results())).containsExactlyInAnyOrderElementsOf(sentKindsOf(MetadataResult.class));
@@ -247,7 +247,7 @@ class ControlMessagesTest {
         return messages.<Class<?>>map(Object::getClass).distinct().toList();
     }
 
-    /** Without those that never leave their node. */
+    /** Returns the subtypes, except those that never leave their node. */
     private static List<Class<?>> sentKindsOf(Class<?> sealed) {
         return Arrays.stream(sealed.getPermittedSubclasses())
                 .filter(kind -> kind != ControllerCommand.Internal.class && kind != ControllerCommand.Stop.class)

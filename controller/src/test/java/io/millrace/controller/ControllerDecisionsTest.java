@@ -37,10 +37,10 @@ class ControllerDecisionsTest {
     private final ControllerDecisions decisions = new ControllerDecisions(
             LIMIT, () -> Samples.TOPIC_UUID, Samples.configuration(() -> ControllerSettings.DEFAULT));
 
-    // Topics.
+    // Topics
 
     @Test
-    void aTopicIsPlacedOnTheBrokersThatAreRegisteredAndAlive() {
+    void topicIsPlacedOnRegisteredLiveBrokers() {
         // Broker 2 is down, broker 9 has not registered yet.
         assertThat(create(cluster(1, 2, 3), live(1, 3, 9), "orders", 2, 2))
                 .isEqualTo(new ControllerResult.Submit(
@@ -48,7 +48,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void withoutAReplicationFactorItIsThreeOrAsManyAsThereAreBrokers() {
+    void defaultReplicationFactorIsThreeCappedAtTheBrokerCount() {
         assertThat(replicationFactorOf(create(cluster(1, 2, 3, 4), live(1, 2, 3, 4), "orders", 1, 0)))
                 .isEqualTo(3);
         assertThat(replicationFactorOf(create(cluster(1, 2), live(1, 2), "orders", 1, 0)))
@@ -60,7 +60,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void theSettingsOfATopicGoIntoTheMetadataAsTheyWereGiven() {
+    void topicSettingsAreStoredAsGiven() {
         Map<String, String> given = Map.of("flush.policy", "interval", "flush.interval.ms", "50");
 
         var decided = (ControllerResult.Submit) createWith(given);
@@ -68,23 +68,23 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void aSettingThatMakesNoSenseIsRefusedByName() {
+    void invalidSettingIsRejectedByName() {
         assertThat(refusal(createWith(Map.of("flush.interval.ms", "50"))))
                 .isEqualTo(new ControllerReply.InvalidTopicSettings(
-                        "flush.interval.ms means something with flush.policy interval only, not with commit"));
+                        "flush.interval.ms applies only to flush.policy interval, not commit"));
     }
 
     @Test
-    void moreReplicasInSyncThanThereAreAreRefused() {
+    void minInSyncAboveTheReplicationFactorIsRejected() {
         ControllerReply refusal =
-                new ControllerReply.InvalidTopicSettings("min.insync.replicas is 2, more than there are replicas: 1");
+                new ControllerReply.InvalidTopicSettings("min.insync.replicas is 2, which exceeds the replication factor of 1");
         assertThat(refusal(createWith(Map.of("min.insync.replicas", "2")))).isEqualTo(refusal);
         assertThat(refusal(alter(Map.of("min.insync.replicas", "2"), List.of(), 0)))
                 .isEqualTo(refusal);
     }
 
     @Test
-    void settingsOfBrokersAreGivenToOneOrAll() {
+    void brokerSettingsCanTargetOneBrokerOrAll() {
         ClusterMetadata metadata = cluster(1, 2);
         assertThat(configure(metadata, OptionalInt.empty(), Map.of("a", "1"), List.of()))
                 .isEqualTo(new ControllerResult.Submit(new MetadataCommand.SetBrokerSettings(
@@ -101,7 +101,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void settingsThatNoBrokerCanHaveAreRefused() {
+    void invalidBrokerSettingsAreRejected() {
         ClusterMetadata metadata = cluster(1, 2);
         assertThat(refusal(configure(metadata, OptionalInt.of(9), Map.of("a", "1"), List.of())))
                 .isEqualTo(new ControllerReply.UnknownBroker(9));
@@ -116,12 +116,12 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void whatTheControllerGoesByIsTheSameForAllBrokers() {
+    void controllerSettingsCanOnlyBeSetForAllBrokers() {
         ClusterMetadata metadata = cluster(1, 2);
         assertThat(refusal(configure(metadata, OptionalInt.of(2), Map.of("of-controller", "1"), List.of())))
                 .isEqualTo(
                         new ControllerReply.InvalidBrokerSettings(
-                                "of-controller is of the controller, which any broker may come to run: set it for all of them"));
+                                "of-controller is a controller setting, and any broker can become the controller; " + "set it for all brokers"));
         assertThat(configure(metadata, OptionalInt.empty(), Map.of("of-controller", "1"), List.of()))
                 .isInstanceOf(ControllerResult.Submit.class);
     }
@@ -144,7 +144,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void aTopicGrowsOntoTheBrokersThatAreAlive() {
+    void addedPartitionsArePlacedOnLiveBrokers() {
         assertThat(alter(Map.of(), List.of(), 4))
                 .isEqualTo(new ControllerResult.Submit(new MetadataCommand.AlterTopic(
                         1,
@@ -155,7 +155,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void aTopicIsNotPlacedOnFullDisksIfThereAreEnoughOthers() {
+    void placementAvoidsFullDisksIfThereAreEnoughOtherBrokers() {
         assertThat(brokersOf(1, 2)).containsOnly(1, 3);
         assertThat(brokersOf(3, 2)).containsOnly(1, 2, 3);
     }
@@ -171,7 +171,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void newPartitionsGoToBrokersThatHaveLessToDo() {
+    void newPartitionsGoToLessLoadedBrokers() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 3, 1);
         Supplier<ReplicaWeights> firstIsBusy = () ->
                 ReplicaWeights.of(cluster.situation(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 50_000_000 : 0));
@@ -192,7 +192,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void settingsOfATopicChangeWithoutTheRest() {
+    void changingSettingsLeavesPartitionsUnchanged() {
         var decided = (ControllerResult.Submit) alter(Map.of("flush.policy", "os"), List.of("retention.ms"), 0);
         assertThat(decided.command())
                 .isEqualTo(new MetadataCommand.AlterTopic(
@@ -200,18 +200,18 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void aChangeThatChangesNothingIsDone() {
+    void noOpAlterationSucceedsWithoutACommand() {
         var answer = (ControllerResult.Respond) alter(Map.of("retention.ms", "5"), List.of("retention.bytes"), 2);
         assertThat(answer.reply()).isInstanceOf(ControllerReply.TopicAltered.class);
     }
 
     @Test
-    void aChangeThatCannotBeDoneIsRefused() {
+    void invalidAlterationIsRejected() {
         assertThat(refusal(alter(Map.of("retention", "5"), List.of(), 0)))
                 .isInstanceOf(ControllerReply.InvalidTopicSettings.class);
         assertThat(refusal(alter(Map.of(), List.of(), 1)))
                 .isEqualTo(
-                        new ControllerReply.InvalidRequest("topic orders has 2 partitions, and cannot have less: 1"));
+                        new ControllerReply.InvalidRequest("topic orders has 2 partitions and cannot be reduced to 1"));
         assertThat(refusal(alter(Map.of(), List.of(), LIMIT + 1)))
                 .isEqualTo(new ControllerReply.InvalidPartitions(LIMIT + 1, LIMIT));
         assertThat(refusal(alter(Map.of(), List.of(), -1))).isInstanceOf(ControllerReply.InvalidPartitions.class);
@@ -254,50 +254,50 @@ class ControllerDecisionsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "a/b", ".", "..", "__metadata", "ü", "a b"})
-    void aNameThatIsNotLegalIsRefused(String name) {
+    void invalidTopicNameIsRejected(String name) {
         assertThat(refusal(create(cluster(1), live(1), name, 1, 1)))
                 .isInstanceOf(ControllerReply.InvalidTopicName.class);
     }
 
     @Test
-    void theTopicOfGroupsIsForBrokersToAskFor() {
+    void groupsTopicCanBeCreated() {
         assertThat(create(cluster(1), live(1), "__groups", 8, 0)).isInstanceOf(ControllerResult.Submit.class);
     }
 
     @Test
-    void aNameOf300CharactersIsRefused() {
+    void nameOf300CharactersIsRejected() {
         assertThat(refusal(create(cluster(1), live(1), "x".repeat(300), 1, 1)))
                 .isInstanceOf(ControllerReply.InvalidTopicName.class);
     }
 
     @ParameterizedTest
     @ValueSource(ints = {Integer.MIN_VALUE, -1, 0, LIMIT + 1, Integer.MAX_VALUE})
-    void aNumberOfPartitionsOutsideTheLimitIsRefused(int partitions) {
+    void partitionCountOutsideTheLimitsIsRejected(int partitions) {
         assertThat(refusal(create(cluster(1), live(1), "orders", partitions, 1)))
                 .isEqualTo(new ControllerReply.InvalidPartitions(partitions, LIMIT));
     }
 
     @ParameterizedTest
     @ValueSource(ints = {Integer.MIN_VALUE, -1, 3, Integer.MAX_VALUE})
-    void aReplicationFactorAboveTheNumberOfBrokersAliveIsRefused(int replicationFactor) {
+    void replicationFactorAboveTheLiveBrokerCountIsRejected(int replicationFactor) {
         assertThat(refusal(create(cluster(1, 2, 3), live(1, 2), "orders", 1, replicationFactor)))
                 .isEqualTo(new ControllerReply.InvalidReplicationFactor(replicationFactor, 2));
     }
 
     @Test
-    void whileNoBrokerCanBeReachedATopicMustWait() {
+    void topicCreationIsUnavailableWithoutLiveBrokers() {
         assertThat(refusal(create(cluster(1, 2, 3), LiveBrokers.NONE, "orders", 1, 3)))
                 .isInstanceOf(ControllerReply.Unavailable.class);
     }
 
     @Test
-    void aTopicThatExistsIsNotCreated() {
+    void existingTopicIsNotCreatedAgain() {
         assertThat(refusal(create(withOrders(), live(1), "orders", 1, 1)))
                 .isEqualTo(new ControllerReply.TopicExists("orders"));
     }
 
     @Test
-    void theTopicThatIsKnownIsDeletedAndNoOther() {
+    void deletionTargetsTheCurrentTopicId() {
         assertThat(decisions.decide(
                         new ControllerCommand.DeleteTopic("orders", 0, 1, ANYONE),
                         withOrders(),
@@ -307,7 +307,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void aTopicThatWasMadeSinceIsNotDeleted() {
+    void recreatedTopicIsNotDeleted() {
         assertThat(refusal(decisions.decide(
                         new ControllerCommand.DeleteTopic("orders", 2, 1, ANYONE),
                         withOrders(),
@@ -317,7 +317,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void aTopicThatDoesNotExistIsNotDeleted() {
+    void deletingAnUnknownTopicIsRejected() {
         assertThat(refusal(decisions.decide(
                         new ControllerCommand.DeleteTopic("orders", 0, 1, ANYONE),
                         cluster(1),
@@ -326,23 +326,23 @@ class ControllerDecisionsTest {
                 .isEqualTo(new ControllerReply.UnknownTopic("orders"));
     }
 
-    // Brokers.
+    // Brokers
 
     @Test
-    void aNewBrokerIsRegistered() {
+    void newBrokerIsRegistered() {
         assertThat(register(cluster(), live(1), Optional.empty(), broker(1)))
                 .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), broker(1))));
     }
 
     @Test
-    void aBrokerThatComesBackUnchangedIsNotWrittenAgain() {
+    void unchangedRegistrationIsNotWrittenAgain() {
         assertThat(refusal(register(cluster(1), live(1), Optional.of("c"), broker(1))))
                 .isEqualTo(new ControllerReply.BrokerRegistered("c", 2));
     }
 
     @Test
-    void aBrokerThatComesBackElsewhereWithItsDataIsLetInThoughItsOldSelfIsStillCountedAlive() {
+    void brokerWithANewAddressIsAcceptedWhileItsOldIncarnationSeemsAlive() {
         BrokerRegistration moved = new BrokerRegistration(
                 1, "directory-1", new Endpoint("new", 1), new Endpoint("new", 2), Optional.empty());
 
@@ -352,40 +352,40 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void anotherBrokerWithTheSameIdIsRefusedWhileTheFirstIsAlive() {
+    void duplicateBrokerIdIsRejectedWhileTheFirstBrokerIsAlive() {
         assertThat(refusal(register(cluster(1), twoMembersNamedOne(), Optional.empty(), broker(1, "second"))))
                 .isEqualTo(new ControllerReply.BrokerIdTaken(1, "another-member"));
     }
 
     @Test
-    void aBrokerThatComesBackWithADirectoryThatWasReplacedIsRefused() {
+    void brokerWithAReplacedDataDirectoryIsRejected() {
         assertThat(refusal(register(withOrders(), live(1), Optional.of("c"), broker(1, "older"))))
                 .isInstanceOfSatisfying(ControllerReply.InvalidRequest.class, refused -> assertThat(refused.problem())
-                        .contains("directory-1", "older", "bring that one back"));
+                        .contains("directory-1", "older", "restore the registered directory"));
     }
 
     @Test
-    void aBrokerThatHeldReplicasAndLostItsDiskIsLetInWithAnEmptyOne() {
+    void brokerThatLostItsReplicasIsAcceptedWithAnEmptyDisk() {
         assertThat(register(withOrders(), live(1), Optional.empty(), broker(1, "second")))
                 .isEqualTo(new ControllerResult.Submit(new MetadataCommand.RegisterBroker(
                         1, Optional.empty(), Optional.of("directory-1"), broker(1, "second"))));
     }
 
     @Test
-    void aBrokerWithANewDiskAndNoReplicasIsLetInOnceItsOldSelfIsGone() {
+    void brokerWithANewDiskIsAcceptedOnceItsOldIncarnationIsGone() {
         assertThat(register(cluster(1), live(1), Optional.empty(), broker(1, "second")))
                 .isEqualTo(new ControllerResult.Submit(new MetadataCommand.RegisterBroker(
                         1, Optional.empty(), Optional.of("directory-1"), broker(1, "second"))));
     }
 
     @Test
-    void aBrokerWithAnotherClustersDataIsRefused() {
+    void brokerWithDataFromAnotherClusterIsRejected() {
         assertThat(refusal(register(cluster(), live(1), Optional.of("other"), broker(1))))
                 .isEqualTo(new ControllerReply.WrongCluster("c", "other"));
     }
 
     @Test
-    void aBrokerThatNobodyCouldReachIsRefused() {
+    void brokerWithAnInvalidEndpointIsRejected() {
         BrokerRegistration nowhere =
                 new BrokerRegistration(1, "d", new Endpoint("", 9092), new Endpoint("h", 1), Optional.empty());
 
@@ -393,10 +393,10 @@ class ControllerDecisionsTest {
                 .isInstanceOf(ControllerReply.InvalidRequest.class);
     }
 
-    // Results.
+    // Results
 
     @Test
-    void everyResultHasItsReply() {
+    void everyResultMapsToAReply() {
         TopicMetadata topic = new TopicMetadata("orders", 7, Samples.TOPIC_UUID, 1, List.of(List.of(1)));
         Map<MetadataResult, ControllerReply> replies = Map.ofEntries(
                 Map.entry(new MetadataResult.TopicCreated(topic), new ControllerReply.TopicCreated(topic, 7)),
@@ -425,7 +425,7 @@ class ControllerDecisionsTest {
 
         assertThat(replies).allSatisfy((result, reply) -> assertThat(ControllerDecisions.replyFor(result, 7))
                 .isEqualTo(reply));
-        // A claim is nobody's request.
+        // A claim is not a request, so it has no reply.
         assertThat(replies.keySet().stream().<Class<?>>map(Object::getClass))
                 .hasSize(MetadataResult.class.getPermittedSubclasses().length - 1)
                 .doesNotContain(MetadataResult.Claimed.class);
@@ -441,7 +441,7 @@ class ControllerDecisionsTest {
     }
 
     @Test
-    void aNewDirectoryThatHasAdoptedTheClusterIdReplacesTheLostOne() {
+    void newDirectoryWithTheClusterIdReplacesTheLostOne() {
         var request = new ControllerCommand.RegisterBroker(
                 Optional.of("c"), false, "member-1", broker(1, "second"), 1, ANYONE);
 

@@ -40,8 +40,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * A controller on broker 1 that rules three brokers with a topic of six partitions, two of them preferred on each; the replicas are
- * a probe, and time passes when the test says so.
+ * Tests leader balancing by a controller on broker 1. The cluster has three brokers and one topic with six partitions,
+ * two preferred on each broker. A probe stands in for the replicas, and the test controls the clock.
  */
 class ControllerLeadersTest {
     private static final ActorTestKit KIT =
@@ -128,7 +128,7 @@ class ControllerLeadersTest {
         view.publish(new MetadataView.State(cluster, true, Optional.empty()));
         MetadataReplica.Propose claim = metadata.expectMessageClass(MetadataReplica.Propose.class);
         claim.replyTo().tell(new ProposalOutcome.Applied(claim.requestId(), 1, new MetadataResult.Claimed(1, "c")));
-        assertThat(describe().phase()).isEqualTo("RULING");
+        assertThat(describe().phase()).isEqualTo("ACTIVE");
     }
 
     @AfterEach
@@ -143,12 +143,12 @@ class ControllerLeadersTest {
 
     private void timePasses(Duration time) {
         clock.now = clock.now.plus(time);
-        var unused = describe(); // so that everything before is done
+        var unused = describe(); // waits until earlier messages are processed
         TIME.timePasses(time);
         unused = describe();
     }
 
-    /** All brokers report; these lead the partitions, in order. */
+    /** Sends a load report from every broker. The arguments are the leaders of the partitions, in order. */
     private void reported(Integer... leaders) {
         for (int broker = 1; broker <= 3; broker++) {
             int own = broker;
@@ -161,9 +161,9 @@ class ControllerLeadersTest {
         }
     }
 
-    /** Broker 2 was restarted some time ago; then a cycle. */
+    /** Runs a cycle in a settled cluster where broker 2 leads nothing after a restart. */
     private void unevenAndCalm() {
-        timePasses(CYCLE); // the brokers are noticed
+        timePasses(CYCLE); // the controller sees the live brokers
         timePasses(SETTLE);
         reported(1, 1, 3, 1, 3, 3);
         timePasses(CYCLE);
@@ -173,7 +173,7 @@ class ControllerLeadersTest {
         return replicas.receiveMessage();
     }
 
-    /** Lets some time pass, and some more if whoever waits for it had not begun to. */
+    /** Advances the clock until the next request arrives, because the retry timer may not be set yet. */
     private Asked nextInTime() {
         return replicas.awaitAssert(Duration.ofMinutes(1), () -> {
             TIME.timePasses(Duration.ofMillis(100));
@@ -181,18 +181,18 @@ class ControllerLeadersTest {
         });
     }
 
-    // ------------------------------------------------------------------------------------------------- in cycles
+    // Automatic balancing
 
     @Test
-    void leadersGoBackToABrokerThatWasRestartedAndItIsSaidWhy() {
+    void leadershipReturnsToARestartedBrokerAndTheReasonIsLogged() {
         timePasses(CYCLE);
-        assertThat(describe().leaderBalance()).isEqualTo("waits: a broker has come or gone a short time ago");
+        assertThat(describe().leaderBalance()).isEqualTo("waits: a broker joined or left recently");
         timePasses(SETTLE);
         replicas.expectNoMessage(Duration.ZERO);
         reported(1, 1, 3, 1, 3, 3);
         timePasses(CYCLE);
 
-        List<Asked> both = Stream.of(next(), next()) // of two actors: in any order
+        List<Asked> both = Stream.of(next(), next()) // sent by two actors, so in any order
                 .sorted(Comparator.comparing(asked -> asked.replica().partition()))
                 .toList();
         Asked first = both.get(0);
@@ -207,45 +207,44 @@ class ControllerLeadersTest {
                 .extracting(ControllerReply.Decision::request, ControllerReply.Decision::outcome)
                 .containsExactlyInAnyOrder(
                         tuple(
-                                "lead orders-1 on broker 2 instead of 1: broker 1 carries 150 % of the mean, broker 2 0 %"
-                                        + " and is its preferred leader",
+                                "transfer leadership of orders-1 from broker 1 to broker 2: " + "broker 1 is at 150% of the mean load, broker 2 at 0% (preferred leader)",
                                 "done"),
                         tuple(
-                                "lead orders-4 on broker 2 instead of 3: broker 3 carries 150 % of the mean, broker 2 50 %"
-                                        + " and is its preferred leader",
+                                "transfer leadership of orders-4 from broker 3 to broker 2: " + "broker 3 is at 150% of the mean load, broker 2 at 50% (preferred leader)",
                                 "broker 2: it cannot be reached")));
 
         timePasses(Duration.ofMillis(1));
         reported(1, 2, 3, 1, 3, 3);
         timePasses(CYCLE);
-        // What was tried is left alone, so it is another's turn, though broker 2 is not preferred there.
+        // The failed partition is in its cooldown, so another one is chosen even though broker 2 is not its preferred
+        // leader.
         assertThat(next().replica().partition()).isIn(2, 5);
     }
 
     @Test
-    void aCycleDoesNotBeginBeforeTheMovesOfTheLastOneHaveEnded() {
+    void cycleWaitsForTheTransfersOfThePreviousOne() {
         unevenAndCalm();
         Asked first = next();
         Asked second = next();
         timePasses(CYCLE.dividedBy(2));
         reported(1, 1, 3, 1, 3, 3);
-        timePasses(CYCLE.dividedBy(2).minusSeconds(1)); // not so long that they are given up
+        timePasses(CYCLE.dividedBy(2).minusSeconds(1)); // stay below the transfer timeout
         replicas.expectNoMessage(Duration.ZERO);
         first.handsOver();
         second.handsOver();
         asker.awaitAssert(() -> assertThat(describe().decisions()).hasSize(2));
         timePasses(CYCLE);
         assertThat(describe().leaderBalance())
-                .as("what was said before they were moved does not count")
-                .isEqualTo("waits: broker 1 has not reported its load lately");
+                .as("reports from before the transfers are ignored")
+                .isEqualTo("waits: broker 1 has not reported its load recently");
         reported(1, 2, 3, 1, 2, 3);
         timePasses(CYCLE);
         replicas.expectNoMessage(Duration.ZERO);
-        assertThat(describe().leaderBalance()).isEqualTo("even enough");
+        assertThat(describe().leaderBalance()).isEqualTo("balanced");
     }
 
     @Test
-    void aBrokerThatGoesStopsIt() {
+    void unreachableBrokerPausesBalancing() {
         timePasses(CYCLE);
         timePasses(SETTLE);
         liveness.publish(Samples.live(1, 3));
@@ -256,7 +255,7 @@ class ControllerLeadersTest {
     }
 
     @Test
-    void aControllerThatIsDeposedMovesNothing() {
+    void deposedControllerTransfersNothing() {
         timePasses(CYCLE);
         timePasses(SETTLE);
         view.publish(new MetadataView.State(
@@ -264,10 +263,10 @@ class ControllerLeadersTest {
         reported(1, 1, 3, 1, 3, 3);
         timePasses(CYCLE);
         replicas.expectNoMessage(Duration.ZERO);
-        assertThat(describe().phase()).isEqualTo("DEPOSED");
+        assertThat(describe().phase()).isEqualTo("FENCED");
     }
 
-    // ------------------------------------------------------------------------------------------ for who asks for it
+    // Operator requests
 
     private ControllerReply transfer(String topic, int partition, int broker) {
         controller.tell(new ControllerCommand.TransferLeader(topic, partition, broker, asker.getRef()));
@@ -275,7 +274,7 @@ class ControllerLeadersTest {
     }
 
     @Test
-    void anAdministratorsWishGoesToWhoeverLeads() {
+    void requestedTransferFollowsRedirectsToTheLeader() {
         controller.tell(new ControllerCommand.TransferLeader("orders", 3, 3, asker.getRef()));
         Asked preferred = next();
         assertThat(preferred.replica().brokerId()).isEqualTo(1);
@@ -288,18 +287,18 @@ class ControllerLeadersTest {
         leader.handsOver();
         asker.expectMessage(new ControllerReply.LeaderTransferred("orders", 3, 3));
         assertThat(describe().decisions()).first().satisfies(decision -> assertThat(decision.request())
-                .isEqualTo("lead orders-3 on broker 3 instead of 1: an administrator asked for it"));
+                .isEqualTo("transfer leadership of orders-3 from broker 1 to broker 3: requested by an administrator"));
     }
 
     @Test
-    void whoLeadsAlreadyIsNoError() {
+    void transferToTheCurrentLeaderSucceeds() {
         controller.tell(new ControllerCommand.TransferLeader("orders", 3, 1, asker.getRef()));
-        next().refuses(TransferFailure.LEADS_ALREADY);
+        next().refuses(TransferFailure.ALREADY_LEADER);
         asker.expectMessage(new ControllerReply.LeaderTransferred("orders", 3, 1));
     }
 
     @Test
-    void whatCannotBeIsRefusedForItsReason() {
+    void invalidTransferIsRejectedWithItsReason() {
         assertThat(transfer("nothing", 0, 1)).isEqualTo(new ControllerReply.UnknownTopic("nothing"));
         assertThat(transfer("orders", 6, 1)).isEqualTo(new ControllerReply.UnknownPartition("orders", 6, 6));
         assertThat(transfer("orders", 0, 9)).isEqualTo(new ControllerReply.UnknownBroker(9));
@@ -308,9 +307,9 @@ class ControllerLeadersTest {
         asker.expectMessage(new ControllerReply.LeaderNotTransferred("orders", 0, 2, TransferFailure.NOT_A_VOTER));
     }
 
-    /** A topic that was made just now: its leader has not heard from all replicas yet. */
+    /** This happens for a new topic, whose leader has not heard from all replicas yet. */
     @Test
-    void whoIsBehindIsGivenTimeToCatchUp() {
+    void laggingTargetIsRetriedUntilTheTimeout() {
         controller.tell(new ControllerCommand.TransferLeader("orders", 0, 2, asker.getRef()));
         next().refuses(TransferFailure.BEHIND);
         Asked again = nextInTime();
@@ -326,15 +325,15 @@ class ControllerLeadersTest {
     }
 
     @Test
-    void aLeaderThatDoesNotAnswerIsNotWaitedForForEver() {
+    void transferTimesOutIfTheLeaderDoesNotRespond() {
         controller.tell(new ControllerCommand.TransferLeader("orders", 0, 2, asker.getRef()));
         var unused = next();
         TIME.timePasses(Duration.ofSeconds(10));
-        asker.expectMessage(new ControllerReply.LeaderNotTransferred("orders", 0, 2, TransferFailure.NO_ANSWER));
+        asker.expectMessage(new ControllerReply.LeaderNotTransferred("orders", 0, 2, TransferFailure.NO_RESPONSE));
     }
 
     @Test
-    void theWholePlanIsToldAndInADryRunThatIsAll() {
+    void rebalanceReturnsThePlanAndDryRunExecutesNothing() {
         reported(1, 1, 3, 1, 3, 3);
         timePasses(Duration.ofMillis(1));
         controller.tell(new ControllerCommand.RebalanceLeaders(true, asker.getRef()));
@@ -352,7 +351,7 @@ class ControllerLeadersTest {
     }
 
     @Test
-    void whoAsksWhileLeadersAreMovedIsToldSoAndNothingIsMovedTwice() {
+    void rebalanceIsRejectedWhileTransfersAreInProgress() {
         reported(1, 1, 3, 1, 3, 3);
         timePasses(Duration.ofMillis(1));
         controller.tell(new ControllerCommand.RebalanceLeaders(false, asker.getRef()));
@@ -361,7 +360,7 @@ class ControllerLeadersTest {
         assertThat(asker.expectMessageClass(ControllerReply.LeadersPlanned.class)
                         .moves())
                 .hasSize(2);
-        asker.expectMessage(new ControllerReply.Unavailable("leaders are being moved already"));
+        asker.expectMessage(new ControllerReply.Unavailable("leadership transfers are already in progress"));
         next().handsOver();
         next().handsOver();
         asker.awaitAssert(() -> assertThat(describe().decisions()).hasSize(2));

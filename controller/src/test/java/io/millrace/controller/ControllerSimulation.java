@@ -27,9 +27,10 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cluster on virtual time, from one seed: the real decisions of controllers and the real state machine of the metadata, groups that move by the
- * real rules (without their logs), brokers that come and go, controllers that end at any moment, proposals that are lost or applied after
- * their controller's end, and an operator who drains, reassigns, cancels and evens out. Metadata is looked at late.
+ * A deterministic simulation of the controller on virtual time. It runs the real decision logic, metadata state machine
+ * and reassignment rules, but without logs. Brokers fail and return, controllers stop at any moment, and proposals are
+ * lost or applied after their controller has stopped. An operator drains, reassigns, cancels and rebalances. Brokers
+ * see the metadata with a delay.
  */
 final class ControllerSimulation {
     private static final long TICK_MILLIS = 1_000;
@@ -37,10 +38,10 @@ final class ControllerSimulation {
     private static final int QUIET_TICKS_MAX = 3_000;
     static final ControllerSettings SETTINGS = settings();
 
-    /** Something that was proposed and is on its way. */
+    /** A proposal in flight. */
     private record Proposal(@Nullable Rule by, MetadataCommand command, int dueTick, boolean lost) {}
 
-    /** One controller, from its claim to its end. */
+    /** The state of one controller, from its claim until it stops. */
     private static final class Rule {
         final long epoch;
         final AbsentBrokers absent = new AbsentBrokers();
@@ -58,7 +59,7 @@ final class ControllerSimulation {
     private final Random random;
     private final int brokers;
     private final Operator operator;
-    /** After each of its entries. */
+    /** The metadata after each entry. */
     private final List<ClusterMetadata> history = new ArrayList<>();
 
     private final Set<Integer> down = new TreeSet<>();
@@ -74,7 +75,7 @@ final class ControllerSimulation {
     private int commands;
     private int stale;
     private int counted;
-    /** Of those counted, the last that its controller gets to propose; 0: none is. */
+    /** The number of the counted command after which its controller stops; 0 for none. */
     private int endAfterCommand;
 
     private boolean lastIsLost;
@@ -116,7 +117,7 @@ final class ControllerSimulation {
         return commands;
     }
 
-    /** Since {@link #endAfter}. */
+    /** Returns the number of commands since {@link #endAfter}. */
     int commandsCounted() {
         return counted;
     }
@@ -126,9 +127,9 @@ final class ControllerSimulation {
     }
 
     /**
-     * From now on commands are counted.
+     * Starts counting commands.
      *
-     * @param command the controller that proposes this one, 1 and on, ends then; 0: none does
+     * @param command the one-based number of the command after which its controller stops; 0 for none
      * @param isLost whether that command is lost
      */
     void endAfter(int command, boolean isLost) {
@@ -141,7 +142,7 @@ final class ControllerSimulation {
         return stale;
     }
 
-    // ---------------------------------------------------------------------------------------------------- the cluster
+    // Cluster
 
     private LiveBrokers live() {
         return Samples.live(IntStream.rangeClosed(1, brokers)
@@ -167,7 +168,7 @@ final class ControllerSimulation {
         return applied.result();
     }
 
-    /** A broker sees the metadata late, but never goes back. */
+    /** Returns a broker's view of the metadata, which may lag but never goes backward. */
     private ClusterMetadata viewOf(int broker) {
         int newest = history.size() - 1;
         int seen = Math.max(seenBy.getOrDefault(broker, 0), newest - (faults ? random.nextInt(3) : 0));
@@ -199,12 +200,12 @@ final class ControllerSimulation {
         }
     }
 
-    /** What it had proposed may be applied all the same, later. */
+    /** Stops the controller. Its pending proposals may still be applied later. */
     private void endRule() {
         ruling = null;
     }
 
-    /** The leader's broker hears where the group shall be, and says when it is there, again and again until that is known. */
+    /** Passes the target to the group's leader, and reports completion repeatedly until the metadata reflects it. */
     private void lead(GroupId id, RelocatingGroup group, int leader) {
         Optional<Reassignment> known = viewOf(leader)
                 .topic(id.topic())
@@ -224,7 +225,7 @@ final class ControllerSimulation {
         }
     }
 
-    // -------------------------------------------------------------------------------------------------- the controller
+    // Controller
 
     private void deliver() {
         List<Proposal> due = proposals.stream()
@@ -276,7 +277,7 @@ final class ControllerSimulation {
                 && metadata.controllerEpoch() == rule.epoch;
     }
 
-    /** Somebody asks the controller; one that is busy, or none, does nothing. */
+    /** Sends a request to the controller. It is dropped if the controller is busy or there is none. */
     void request(ControllerCommand.Request request) {
         Rule rule = ruling;
         ClusterMetadata metadata = viewOf(0);
@@ -306,7 +307,7 @@ final class ControllerSimulation {
         }
     }
 
-    // ---------------------------------------------------------------------------------------------------- the operator
+    // Operator
 
     void somebodyWantsSomething() {
         operator.wish(metadata()).ifPresent(this::request);
@@ -320,7 +321,7 @@ final class ControllerSimulation {
         request(Operator.setState(broker, state));
     }
 
-    // ------------------------------------------------------------------------------------------------------ what holds
+    // Invariants
 
     private void check() {
         for (TopicMetadata topic : metadata().topics().values()) {
@@ -339,21 +340,21 @@ final class ControllerSimulation {
         }
     }
 
-    /** All brokers come back, no controller ends any more, and nobody wants anything: what was begun comes to its end. */
+    /** Stops all faults and requests, and runs until all operations have completed. */
     void comeToRest() {
         faults = false;
         down.clear();
         int end = tick + QUIET_TICKS_MAX;
         for (int quiet = 0; quiet < 10; ) {
             if (tick > end) {
-                throw new IllegalStateException("does not come to rest: " + restless());
+                throw new IllegalStateException("did not converge: " + restless());
             }
             tick();
             quiet = restless().isEmpty() && proposals.isEmpty() && ruling != null ? quiet + 1 : 0;
         }
     }
 
-    /** What is not as it shall be in the end. */
+    /** Returns the differences from the expected final state. */
     private List<String> restless() {
         return Unrest.in(metadata(), live(), (topic, partition) -> {
             RelocatingGroup group = groups.get(new GroupId(topic.name(), topic.id(), partition));

@@ -12,7 +12,7 @@ class ControllerSimulationTest {
     private static final int BROKERS = 6;
 
     @Test
-    void whateverHappensNothingIsLostAndInTheEndAllIsWhereItShallBe() {
+    void clusterConvergesUnderRandomFaults() {
         int commands = 0;
         int stale = 0;
         for (long seed = 0; seed < SEEDS; seed++) {
@@ -33,12 +33,12 @@ class ControllerSimulationTest {
             stale += simulation.stale();
         }
         assertThat(commands).isGreaterThan(20 * SEEDS);
-        assertThat(stale).as("of controllers that had been superseded").isGreaterThan(SEEDS / 10);
+        assertThat(stale).as("commands from superseded controllers").isGreaterThan(SEEDS / 10);
     }
 
-    /** Before it is known that the last command of a controller was applied, or although it was not. */
+    /** The controller stops before it learns the outcome of its last command, which is either applied or lost. */
     @Test
-    void aControllerMayEndAfterEachStepOfADrain() {
+    void drainSurvivesAControllerFailureAfterEveryStep() {
         int steps = drained(new ControllerSimulation(1, BROKERS), 0, false);
         assertThat(steps).isGreaterThan(5);
         for (int step = 1; step <= steps; step++) {
@@ -47,7 +47,7 @@ class ControllerSimulationTest {
         }
     }
 
-    /** @return how many commands it took */
+    /** @return the number of commands that the drain took */
     private static int drained(ControllerSimulation simulation, int endAfterCommand, boolean lastIsLost) {
         simulation.withoutFaults();
         for (int i = 0; i < 3; i++) {
@@ -56,7 +56,7 @@ class ControllerSimulationTest {
         }
         simulation.endAfter(endAfterCommand, lastIsLost);
         while (simulation.metadata().stateOf(2) != BrokerState.DRAINING) {
-            simulation.setState(2, BrokerState.DRAINING); // as who asked does, until it is so
+            simulation.setState(2, BrokerState.DRAINING); // retry until it takes effect, as a client would
             simulation.tick();
         }
         simulation.comeToRest();

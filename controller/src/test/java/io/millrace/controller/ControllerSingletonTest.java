@@ -23,7 +23,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
-/** On a real Akka Cluster of one node, with a metadata group that commits at once. */
+/** Tests the controller on a real single-node Akka cluster, with a metadata group that commits immediately. */
 class ControllerSingletonTest {
     private static final Duration PATIENCE = Duration.ofSeconds(20);
     private static final Config CONFIG = ConfigFactory.parseString(
@@ -48,7 +48,7 @@ class ControllerSingletonTest {
     }
 
     @Test
-    void aBrokerThatHasJoinedRegistersAndGetsATopic() {
+    void brokerRegistersAndCreatesATopicThroughTheSingleton() {
         MetadataView view = new MetadataView();
         BrokerLiveness liveness = new BrokerLiveness();
         KIT.spawn(liveness.tracker());

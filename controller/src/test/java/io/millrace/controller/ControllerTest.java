@@ -30,7 +30,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** A controller on broker 1, with a metadata group that does what the test says, when it says so. */
+/** Tests a controller on broker 1 against a scripted metadata group. */
 class ControllerTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ManualTime.config().withFallback(ConfigFactory.load("application-test")));
@@ -75,7 +75,7 @@ class ControllerTest {
     private final MetadataView view = new MetadataView();
     private final BrokerLiveness liveness = new BrokerLiveness();
 
-    /** What the group has committed; {@link #view} may lag behind. */
+    /** The committed metadata. {@link #view} may lag behind it. */
     private ClusterMetadata committed = ClusterMetadata.EMPTY;
 
     private final ActorRef<ControllerCommand> controller = KIT.spawn(Controller.create(
@@ -86,21 +86,21 @@ class ControllerTest {
         KIT.shutdownTestKit();
     }
 
-    /** So that its timers do not fire in the next test. */
+    /** Keeps the controller's timers from firing in the next test. */
     @AfterEach
     void stopController() {
         KIT.stop(controller);
     }
 
-    // Claiming.
+    // Claiming an epoch
 
     @Test
-    void itClaimsTheClusterWhenItStarts() {
+    void claimsAnEpochOnStartup() {
         assertThat(nextProposal().command()).isEqualTo(new MetadataCommand.ClaimController(0, 1, "c"));
     }
 
     @Test
-    void withoutAMetadataLeaderItClaimsAgainLessAndLessOften() {
+    void claimIsRetriedWithBackoffWithoutAMetadataLeader() {
         for (Duration delay :
                 new Duration[] {SECOND, SECOND.multipliedBy(2), SECOND.multipliedBy(4), SECOND.multipliedBy(4)}) {
             MetadataReplica.Propose claim = nextProposal();
@@ -114,23 +114,24 @@ class ControllerTest {
     }
 
     @Test
-    void aClaimThatNobodyAnswersIsMadeAgain() {
+    void claimWithoutAResponseIsRetried() {
         MetadataReplica.Propose lost = nextProposal();
         awaitHandled();
         TIME.timePasses(SETTINGS.claimTimeout());
         TIME.timePasses(SECOND);
         MetadataReplica.Propose again = nextProposal();
 
-        // An answer to the first does not count any more.
+        // A late response to the first claim is ignored.
         lost.replyTo().tell(new ProposalOutcome.NoLeader(lost.requestId()));
         commit(again);
-        assertThat(describe().phase()).isEqualTo("RULING");
+        assertThat(describe().phase()).isEqualTo("ACTIVE");
     }
 
     @Test
-    void aClaimThatCameTooLateIsMadeAgainForTheNextEpoch() {
+    void staleClaimIsRetriedForTheNextEpoch() {
         commit(new MetadataCommand.ClaimController(0, 2, "c"));
-        view.publish(new MetadataView.State(ClusterMetadata.EMPTY, false, Optional.empty())); // knows nothing of it
+        // the local view lacks that claim
+        view.publish(new MetadataView.State(ClusterMetadata.EMPTY, false, Optional.empty()));
         commit(nextProposal());
         TIME.timePasses(SECOND);
 
@@ -141,7 +142,7 @@ class ControllerTest {
     }
 
     @Test
-    void requestsWaitUntilItRules() {
+    void requestsWaitUntilTheControllerIsActive() {
         create("orders", 10_000);
         MetadataReplica.Propose claim = nextProposal();
         awaitHandled();
@@ -150,11 +151,11 @@ class ControllerTest {
         commit(claim);
         register(2);
         assertThat(asker.expectMessageClass(ControllerReply.Unavailable.class).problem())
-                .contains("no registered broker");
+                .contains("all registered brokers are unreachable");
     }
 
     @Test
-    void itRulesOnlyWhenItsOwnClaimIsAppliedOnItsBroker() {
+    void becomesActiveOnlyOnceItsClaimIsAppliedLocally() {
         create("orders", 10_000);
         MetadataReplica.Propose claim = nextProposal();
         commitElsewhere(claim);
@@ -166,7 +167,7 @@ class ControllerTest {
     }
 
     @Test
-    void requestsThatWaitTooLongAreSurelyNotDone() {
+    void requestThatTimesOutInTheQueueIsNotExecuted() {
         create("orders", 2_000);
         awaitHandled();
         TIME.timePasses(Duration.ofSeconds(2));
@@ -177,7 +178,7 @@ class ControllerTest {
     }
 
     @Test
-    void requestsBeyondTheLimitAreRefusedAtOnce() {
+    void requestsBeyondTheQueueLimitAreRejectedImmediately() {
         for (int i = 0; i < SETTINGS.requestsWaitingMax(); i++) {
             create("topic" + i, 10_000);
         }
@@ -188,10 +189,10 @@ class ControllerTest {
         asker.expectMessageClass(ControllerReply.Unavailable.class);
     }
 
-    // Ruling.
+    // Active controller
 
     @Test
-    void aTopicIsCreatedWhenItIsCommitted() {
+    void topicCreationIsAcknowledgedOnCommit() {
         rule(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
@@ -205,12 +206,13 @@ class ControllerTest {
     }
 
     @Test
-    void whoAsksAfterARequestHearsWhetherItIsThereNoMore() {
+    void findRequestRepliesOnlyIfTheRequestIsNotPending() {
         TestProbe<ControllerReply> other = KIT.createTestProbe();
         rule(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
-        controller.tell(new ControllerCommand.DeleteTopic("returns", 0, 10_000, other.getRef())); // behind the first
+        // queued behind the first request
+        controller.tell(new ControllerCommand.DeleteTopic("returns", 0, 10_000, other.getRef()));
         controller.tell(new ControllerCommand.FindRequest(asker.getRef(), asker.getRef()));
         controller.tell(new ControllerCommand.FindRequest(other.getRef(), other.getRef()));
         awaitHandled();
@@ -224,7 +226,7 @@ class ControllerTest {
     }
 
     @Test
-    void aTopicGoesToBrokersWithLessToDoByWhatTheyReport() {
+    void placementUsesTheReportedLoad() {
         rule(1, 2, 3);
         awaitHandled();
         commit(Samples.createTopic(1, "busy", 1, List.of(List.of(1), List.of(2), List.of(3))));
@@ -238,7 +240,7 @@ class ControllerTest {
     }
 
     @Test
-    void ofTwoRequestsForTheSameTopicOneWins() {
+    void onlyOneOfTwoConcurrentCreationsSucceeds() {
         rule(1, 2, 3);
         create("orders", 10_000);
         create("orders", 10_000);
@@ -250,7 +252,7 @@ class ControllerTest {
     }
 
     @Test
-    void theNextDecisionWaitsUntilTheLastOneIsKnownHere() {
+    void nextDecisionWaitsUntilThePreviousOneIsAppliedLocally() {
         rule(1, 2, 3);
         create("first", 10_000);
         create("second", 10_000);
@@ -265,7 +267,7 @@ class ControllerTest {
     }
 
     @Test
-    void aTopicIsDeleted() {
+    void topicIsDeleted() {
         rule(1);
         create("orders", 10_000);
         commit(nextProposal());
@@ -279,7 +281,7 @@ class ControllerTest {
     }
 
     @Test
-    void whatCouldNotBeProposedIsProposedAgainWhileItsAskerHasTime() {
+    void rejectedProposalIsRetriedUntilTheRequestTimesOut() {
         rule(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
@@ -296,7 +298,7 @@ class ControllerTest {
     }
 
     @Test
-    void whatNeverCouldBeProposedIsSurelyNotDone() {
+    void requestThatWasNeverAppendedFailsAsUnavailable() {
         rule(1, 2, 3);
         create("orders", 500);
         MetadataReplica.Propose proposal = nextProposal();
@@ -309,7 +311,7 @@ class ControllerTest {
     }
 
     @Test
-    void theOutcomeOfAProposalThatIsNotAnsweredInTimeIsUnknown() {
+    void proposalTimeoutHasAnUnknownOutcome() {
         rule(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
@@ -317,16 +319,16 @@ class ControllerTest {
         TIME.timePasses(Duration.ofSeconds(10));
         asker.expectMessage(new ControllerReply.OutcomeUnknown());
 
-        // It was done after all; the asker has its answer already.
+        // The command commits after all. The caller has already received its reply.
         commit(proposal);
         commit(nextClaim());
         create("orders", 10_000);
         asker.expectMessage(new ControllerReply.TopicExists("orders"));
     }
 
-    /** Else a topic that is to get one more partition gets one for each attempt. */
+    /** Otherwise a request to add one partition would add one for each attempt. */
     @Test
-    void whatMayYetBeCommittedIsRefusedBehindTheNextClaim() {
+    void newClaimFencesAProposalWithAnUnknownOutcome() {
         rule(1, 2, 3);
         create("orders", 10_000);
         commit(nextProposal());
@@ -352,7 +354,7 @@ class ControllerTest {
     }
 
     @Test
-    void whoRuledDoesNotTakeTheClusterBackFromTheNextController() {
+    void reclaimDoesNotDeposeANewerController() {
         rule(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose lost = nextProposal();
@@ -364,12 +366,12 @@ class ControllerTest {
         awaitHandled();
         publish();
         TIME.timePasses(SECOND);
-        assertThat(describe().phase()).isEqualTo("DEPOSED");
+        assertThat(describe().phase()).isEqualTo("FENCED");
         metadata.expectNoMessage();
     }
 
     @Test
-    void theOutcomeIsUnknownWhenTheMetadataLeaderIsLost() {
+    void outcomeIsUnknownWhenTheMetadataLeaderIsLost() {
         rule(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
@@ -379,7 +381,7 @@ class ControllerTest {
     }
 
     @Test
-    void aFailedReplicaIsTold() {
+    void metadataReplicaFailureIsReportedToTheCaller() {
         rule(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
@@ -389,10 +391,10 @@ class ControllerTest {
                 .contains("fsync failed");
     }
 
-    // The end of a reign.
+    // Stepping down
 
     @Test
-    void aControllerThatLearnsOfALaterEpochStopsRuling() {
+    void controllerStepsDownWhenItSeesANewerEpoch() {
         rule(1, 2, 3);
         create("orders", 10_000);
         create("waiting", 10_000);
@@ -401,13 +403,13 @@ class ControllerTest {
 
         asker.expectMessage(new ControllerReply.OutcomeUnknown());
         asker.expectMessageClass(ControllerReply.Unavailable.class);
-        assertThat(describe().phase()).isEqualTo("DEPOSED");
+        assertThat(describe().phase()).isEqualTo("FENCED");
         commit(proposal);
         assertThat(committed.topics()).isEmpty();
     }
 
     @Test
-    void aControllerWhoseCommandIsRefusedAsStaleStopsRulingThoughItsBrokerKnowsNothingYet() {
+    void controllerStepsDownOnAStaleResultBeforeItsViewCatchesUp() {
         rule(1, 2, 3);
         committed = committed
                 .apply(committed.appliedIndex() + 1, new MetadataCommand.ClaimController(1, 2, "c"))
@@ -422,20 +424,20 @@ class ControllerTest {
     }
 
     @Test
-    void aDeposedControllerThatIsNotReplacedClaimsAgain() {
+    void deposedControllerClaimsAgainAfterThePause() {
         rule(1, 2, 3);
         commit(new MetadataCommand.ClaimController(1, 2, "c"));
-        assertThat(describe().phase()).isEqualTo("DEPOSED");
+        assertThat(describe().phase()).isEqualTo("FENCED");
         TIME.expectNoMessageFor(SETTINGS.deposedPause().minusMillis(1), metadata);
         TIME.timePasses(Duration.ofMillis(1));
 
         commit(nextProposal());
-        assertThat(describe().phase()).isEqualTo("RULING");
+        assertThat(describe().phase()).isEqualTo("ACTIVE");
         assertThat(describe().epoch()).isEqualTo(3);
     }
 
     @Test
-    void whenItMovesEveryAskerIsAnswered() {
+    void stoppingRepliesToAllPendingRequests() {
         rule(1, 2, 3);
         create("orders", 10_000);
         create("waiting", 10_000);
@@ -447,9 +449,9 @@ class ControllerTest {
         asker.expectTerminated(controller);
     }
 
-    // Moving replicas.
+    // Reassignments
 
-    /** On brokers 1, 2 and 3, with three partitions on 1 and 2. */
+    /** Activates the controller with brokers 1, 2 and 3, and creates three partitions on brokers 1 and 2. */
     private void ruleWithOrders() {
         rule(1, 2, 3);
         awaitHandled();
@@ -465,7 +467,7 @@ class ControllerTest {
         return (MetadataCommand.ReassignPartitions) proposal.command();
     }
 
-    /** That broker's replica says so, as it would over and over. */
+    /** Reports a completed reassignment, as the partition's leader would. */
     private void reportMoved(int partition) {
         TopicMetadata orders = committed.topic("orders").orElseThrow();
         controller.tell(new ControllerCommand.CompleteReassignments(
@@ -487,7 +489,7 @@ class ControllerTest {
     }
 
     @Test
-    void aDrainMovesAFewPartitionsAtATimeUntilTheBrokerIsEmpty() {
+    void drainReassignsAFewPartitionsAtATimeUntilTheBrokerIsEmpty() {
         ruleWithOrders();
         drain(2);
         commit(nextProposal());
@@ -505,7 +507,7 @@ class ControllerTest {
             commit(nextProposal());
             asker.expectMessageClass(ControllerReply.Changed.class);
             if (partition == 1) {
-                commit(nextProposal()); // the third takes the place of the first that is done
+                commit(nextProposal()); // the third reassignment starts once the first has completed
             }
         }
         reportMoved(2);
@@ -519,7 +521,7 @@ class ControllerTest {
     }
 
     @Test
-    void moreIsMovedAtATimeFromTheLookOnAtWhichTheSettingsSaySo() {
+    void raisedReassignmentLimitAppliesAtTheNextCheck() {
         ruleWithOrders();
         commit(new MetadataCommand.SetBrokerState(1, 2, BrokerState.DRAINING));
         awaitHandled();
@@ -537,12 +539,12 @@ class ControllerTest {
     }
 
     @Test
-    void theNextControllerGoesOnWithADrain() {
+    void nextControllerResumesADrain() {
         ruleWithOrders();
         commit(new MetadataCommand.SetBrokerState(1, 2, BrokerState.DRAINING));
         awaitHandled();
         passSeconds(1);
-        MetadataReplica.Propose lost = nextProposal(); // this controller's last words
+        MetadataReplica.Propose lost = nextProposal(); // this controller's last proposal
         assertThat(nextMoves(lost).partitions()).hasSize(2);
         KIT.stop(controller);
 
@@ -556,7 +558,7 @@ class ControllerTest {
     }
 
     @Test
-    void movesWhoseOutcomeNobodyTellsAreLookedAtAgain() {
+    void reassignmentsWithAnUnknownOutcomeAreProposedAgain() {
         ruleWithOrders();
         commit(new MetadataCommand.SetBrokerState(1, 2, BrokerState.DRAINING));
         awaitHandled();
@@ -570,7 +572,7 @@ class ControllerTest {
     }
 
     @Test
-    void withoutAMajorityOfTheMetadataNothingIsMovedAndLaterItIs() {
+    void reassignmentsAreRetriedOnceTheMetadataHasALeader() {
         ruleWithOrders();
         commit(new MetadataCommand.SetBrokerState(1, 2, BrokerState.DRAINING));
         awaitHandled();
@@ -594,7 +596,7 @@ class ControllerTest {
     }
 
     @Test
-    void replicasAreEvenedOutAFewAtATimeAndTheNextControllerGoesOnUntilItIsStopped() {
+    void rebalanceRunsInBatchesAndSurvivesFailoverUntilStopped() {
         ruleWithOrders();
         commit(Samples.createTopic(
                 1,
@@ -630,7 +632,7 @@ class ControllerTest {
                         .map(done -> new MetadataCommand.PartitionReassigned(
                                 done.topic(), done.topicId(), done.partition(), begun))
                         .toList()));
-        assertThat(describe(next).replicaBalance()).isEqualTo("moves replicas");
+        assertThat(describe(next).replicaBalance()).isEqualTo("rebalancing");
         assertThat(rebalance(next, ControllerCommand.RebalanceReplicas.Mode.DRY_RUN)
                         .underWay())
                 .isTrue();
@@ -641,12 +643,12 @@ class ControllerTest {
         }
         MetadataReplica.Propose more = nextProposal();
         assertThat(nextMoves(more).partitions())
-                .as("though nothing was under way")
+                .as("resumes even though no reassignment was in progress")
                 .hasSize(2);
         commit(more);
 
         rebalance(next, ControllerCommand.RebalanceReplicas.Mode.STOP);
-        assertThat(describe(next).replicaBalance()).doesNotContain("moves replicas");
+        assertThat(describe(next).replicaBalance()).doesNotContain("rebalancing");
         MetadataReplica.Propose back = nextProposal();
         assertThat(nextMoves(back).partitions())
                 .hasSize(2)
@@ -662,7 +664,7 @@ class ControllerTest {
     }
 
     @Test
-    void withAutoUnevenReplicasAreMovedWhenTheyHaveBeenSoForAWhile() {
+    void autoRebalanceStartsAfterASustainedImbalance() {
         ControllerSettings.Moves moves = SETTINGS.moves();
         KIT.stop(controller);
         nextClaim();
@@ -703,7 +705,7 @@ class ControllerTest {
     }
 
     @Test
-    void replicasOfABrokerThatStaysAwayAreMadeAnew() {
+    void replicasOfALostBrokerAreReplaced() {
         ruleWithOrders();
         commit(Samples.createTopic(1, "safe", 3, List.of(List.of(1, 2, 3))));
         register(4);
@@ -715,19 +717,19 @@ class ControllerTest {
         passSeconds(1);
         MetadataCommand.ReassignPartitions moves = nextMoves(nextProposal());
         assertThat(moves.partitions())
-                .as("of orders, no majority is left")
+                .as("the partitions of orders have lost their majority")
                 .containsExactly(new MetadataCommand.PartitionTarget(
                         "safe",
                         committed.topic("safe").orElseThrow().id(),
                         0,
                         List.of(1, 4, 3),
-                        ReassignmentCause.LOSS));
+                        ReassignmentCause.BROKER_LOST));
     }
 
-    // Inspection.
+    // Inspection
 
     @Test
-    void itTellsWhatItDecidedAndWhy() {
+    void descriptionListsRecentDecisionsAndTheirOutcomes() {
         assertThat(describe().phase()).isEqualTo("CLAIMING");
         rule(1);
         create("a/b", 10_000);
@@ -757,7 +759,7 @@ class ControllerTest {
                 Optional.empty(), false, "member-" + broker, broker(broker), 10_000, asker.getRef()));
     }
 
-    /** Claimed, and these brokers are registered and alive. */
+    /** Commits the controller's claim, and makes these brokers registered and alive. */
     private void rule(int... brokers) {
         commit(nextClaim());
         for (int broker : brokers) {
@@ -778,7 +780,7 @@ class ControllerTest {
         return proposal;
     }
 
-    /** Applied here first and then answered, as on a broker that leads the metadata. */
+    /** Applies the proposal locally and then replies, as on the metadata leader. */
     private void commit(MetadataReplica.Propose proposal) {
         Applied applied = committed.apply(committed.appliedIndex() + 1, proposal.command());
         committed = applied.next();
@@ -786,14 +788,14 @@ class ControllerTest {
         answer(proposal, applied);
     }
 
-    /** Answered, but this broker has not heard of it yet. */
+    /** Replies to the proposal before the local view reflects it. */
     private void commitElsewhere(MetadataReplica.Propose proposal) {
         Applied applied = committed.apply(committed.appliedIndex() + 1, proposal.command());
         committed = applied.next();
         answer(proposal, applied);
     }
 
-    /** Somebody else's command. */
+    /** Commits a command from another proposer. */
     private void commit(MetadataCommand command) {
         committed = committed.apply(committed.appliedIndex() + 1, command).next();
         publish();
@@ -809,7 +811,7 @@ class ControllerTest {
         view.publish(new MetadataView.State(committed, true, Optional.empty()));
     }
 
-    /** Time may pass only when the controller has set its timers. */
+    /** Waits until the controller has set its timers, so that the clock can be advanced. */
     private void awaitHandled() {
         describe();
     }

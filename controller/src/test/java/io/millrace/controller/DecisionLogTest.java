@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class DecisionLogTest {
     @Test
-    void aMoveThatIsUndoneIsToldAsOne() {
+    void cancellationIsDescribedAsAMoveBack() {
         assertThat(DecisionLog.describe(new ControllerCommand.ReassignPartitions(
                         List.of(
                                 new ControllerCommand.Destination("orders", 0, List.of(1, 4)),

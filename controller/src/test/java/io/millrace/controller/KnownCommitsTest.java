@@ -20,28 +20,31 @@ class KnownCommitsTest {
     }
 
     @Test
-    void aFollowerKnowsAllWhenItHasAppliedWhatItsLeaderSaysIsCommitted() {
+    void caughtUpOnceTheLeadersCommitIndexIsApplied() {
         follow(3);
-        assertThat(known.areAllIn(0)).as("nobody has said what is").isFalse();
+        assertThat(known.areAllIn(0)).as("no commit index is known yet").isFalse();
         committed(7, true);
         assertThat(known.areAllIn(6)).isFalse();
         assertThat(known.areAllIn(7)).isTrue();
     }
 
-    /** Found by {@code ClusterSimulation}: the broker deleted the only replica of a partition, by metadata of the time before it got that. */
+    /**
+     * Regression test from {@code ClusterSimulation}: a broker deleted a partition's only replica, based on metadata
+     * that predated its assignment.
+     */
     @Test
-    void norDoesItWhileItsLeaderDoesNotKnowAll() {
+    void notCaughtUpWhileTheLeadersCommitIndexIsStale() {
         follow(3);
         committed(30, false);
         assertThat(known.areAllIn(30)).isFalse();
         committed(41, true);
         assertThat(known.areAllIn(41)).isTrue();
         follow(4);
-        assertThat(known.areAllIn(41)).as("more may be committed since").isFalse();
+        assertThat(known.areAllIn(41)).as("more may have been committed since").isFalse();
     }
 
     @Test
-    void aSnapshotIsNotAll() {
+    void notCaughtUpAfterASnapshotUntilTheNextCommit() {
         follow(3);
         committed(1, true);
         known.heard(new RaftEvent.SnapshotInstalled(MetadataReplicaTest.snapshotAt(1, ClusterMetadata.EMPTY.skip(1))));

@@ -27,7 +27,7 @@ class LocalReachabilityTest {
     }
 
     @Test
-    void aMemberThatOnlyOthersCannotReachStaysReachable() {
+    void memberThatOnlyOthersCannotReachStaysReachable() {
         Member member = Cluster.get(kit.system()).selfMember();
         ClusterEvent.ClusterDomainEvent marker = new ClusterEvent.MemberRemoved(member, member.status());
         ActorRef<Object> filter = kit.spawn(LocalReachability.create(address -> responding, subscriber.ref()));

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MetadataCodecTest {
     private static final TreeMap<String, String> FLUSHED_BY_OS = new TreeMap<>(Map.of("flush.policy", "os"));
 
-    /** What stands in the golden file, line by line. Add to both; change neither. */
+    /** The commands of the golden file, in order. Append to both; never change existing ones. */
     private static final List<MetadataCommand> COMMANDS = List.of(
             new MetadataCommand.ClaimController(4, 2, "6f9619ff"),
             new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), Samples.broker(1)),
@@ -43,7 +43,7 @@ class MetadataCodecTest {
                             new MetadataCommand.PartitionTarget(
                                     "orders", 17, 0, List.of(1, 3), ReassignmentCause.REQUESTED),
                             new MetadataCommand.PartitionTarget(
-                                    "orders", 17, 1, List.of(3, 2), ReassignmentCause.LOSS))),
+                                    "orders", 17, 1, List.of(3, 2), ReassignmentCause.BROKER_LOST))),
             new MetadataCommand.CompleteReassignments(
                     5, List.of(new MetadataCommand.PartitionReassigned("orders", 17, 0, 21))),
             new MetadataCommand.SetBrokerState(5, 2, BrokerState.DRAINING),
@@ -58,13 +58,13 @@ class MetadataCodecTest {
                             new MetadataCommand.PartitionTarget(
                                     "orders", 17, 1, List.of(3, 2), ReassignmentCause.BALANCE))),
             new MetadataCommand.SetBrokerSettings(
-                    5, OptionalInt.empty(), new TreeMap<>(Map.of("moves-per-broker", "2"))),
+                    5, OptionalInt.empty(), new TreeMap<>(Map.of("reassignment.max-per-broker", "2"))),
             new MetadataCommand.SetBrokerSettings(5, OptionalInt.of(2), new TreeMap<>()),
             new MetadataCommand.SetRebalancing(5, true),
             new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))));
 
     @Test
-    void theFormatOnDiskHasNotChanged() throws IOException {
+    void commandFormatMatchesTheGoldenFile() throws IOException {
         List<String> golden = golden("metadata-commands-v2.jsonl");
 
         assertThat(COMMANDS.stream().map(MetadataCodec::toJson)).isEqualTo(golden);
@@ -72,7 +72,7 @@ class MetadataCodecTest {
     }
 
     @Test
-    void theFormatOfASnapshotHasNotChanged() throws IOException {
+    void snapshotFormatMatchesTheGoldenFile() throws IOException {
         ClusterMetadata metadata = Samples.cluster(Set.of(1), 1, 2);
         for (MetadataCommand command : List.of(
                 new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), Samples.withCapacity(3, 2.5)),
@@ -85,9 +85,9 @@ class MetadataCodecTest {
                         1, List.of(new MetadataCommand.PartitionReassigned("orders", 5, 1, 9))),
                 new MetadataCommand.SetBrokerState(1, 1, BrokerState.DRAINING),
                 new MetadataCommand.SetBrokerSettings(
-                        1, OptionalInt.empty(), new TreeMap<>(Map.of("moves-per-broker", "2"))),
+                        1, OptionalInt.empty(), new TreeMap<>(Map.of("reassignment.max-per-broker", "2"))),
                 new MetadataCommand.SetBrokerSettings(
-                        1, OptionalInt.of(2), new TreeMap<>(Map.of("moves-per-broker", "3"))),
+                        1, OptionalInt.of(2), new TreeMap<>(Map.of("reassignment.max-per-broker", "3"))),
                 new MetadataCommand.SetRebalancing(1, true),
                 new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(2, 3)), new TreeSet<>(List.of(1))))) {
             metadata = Samples.apply(metadata, command);
@@ -112,19 +112,19 @@ class MetadataCodecTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"", "null", "{}", "{\"v\":2}", "{\"v\":1,\"appliedIndex\":0}"})
-    void whatIsNoSnapshotIsRefused(String json) {
+    void malformedSnapshotIsRejected(String json) {
         Payload bytes = Payload.wrap(json.getBytes(StandardCharsets.UTF_8));
         assertThatThrownBy(() -> MetadataCodec.decodeState(bytes)).isInstanceOf(MetadataFormatException.class);
     }
 
     @Test
-    void theGoldenFileHoldsEveryKindOfCommand() {
+    void goldenFileCoversEveryCommandType() {
         assertThat(COMMANDS.stream().<Class<?>>map(Object::getClass).distinct())
                 .containsExactlyInAnyOrder(MetadataCommand.class.getPermittedSubclasses());
     }
 
     @Test
-    void whatIsEncodedIsDecoded() {
+    void commandsRoundTrip() {
         assertThat(COMMANDS).allSatisfy(command -> assertThat(MetadataCodec.decode(MetadataCodec.encode(command)))
                 .isEqualTo(command));
     }
@@ -153,13 +153,13 @@ class MetadataCodecTest {
                 "{\"v\":2,\"type\":\"create-topic\",\"epoch\":5,\"name\":\"a\",\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\",\"settings\":{},\"replicationFactor\":1,\"assignment\":[null]}",
                 "{\"v\":2,\"type\":\"create-topic\",\"epoch\":5,\"name\":\"a\",\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\",\"settings\":{},\"replicationFactor\":1,\"assignment\":[[null]]}",
             })
-    void anythingElseIsRefused(String json) {
+    void malformedCommandIsRejected(String json) {
         assertThatThrownBy(() -> decode(json)).isInstanceOf(MetadataFormatException.class);
         assertThatThrownBy(() -> MetadataCodec.fromJson(json)).isInstanceOf(MetadataFormatException.class);
     }
 
     @Test
-    void aCommandThatWasCutShortIsRefused() {
+    void truncatedCommandIsRejected() {
         for (MetadataCommand command : COMMANDS) {
             Payload whole = MetadataCodec.encode(command);
             for (int length = 0; length < whole.sizeBytes(); length++) {

@@ -57,7 +57,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
 
-/** The replica of broker 1 with a scripted Raft member: a probe hears what it is asked, the test says what happened. */
+/**
+ * Tests the metadata replica of broker 1 with a scripted Raft member. A probe receives its commands, and the test sends
+ * its events.
+ */
 class MetadataReplicaTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
     private static final int PROPOSALS_MAX = 3;
@@ -91,7 +94,7 @@ class MetadataReplicaTest {
         owner.tell(new RaftEvent.Started(log, 0, 0, Optional.empty()));
     }
 
-    /** Passes everything on to the probe; ends when it is told to campaign. */
+    /** Returns a member that forwards all commands to the probe and stops on {@code Campaign}. */
     private Behavior<RaftCommand> raftMember(ActorRef<RaftEvent> eventsTo) {
         spawned.getRef().tell(eventsTo);
         return Behaviors.setup(context -> {
@@ -120,7 +123,7 @@ class MetadataReplicaTest {
         }
     }
 
-    /** Hands out one entry at a time, so that reading takes as many steps as possible. */
+    /** A log that returns one entry per read, to maximize the number of steps. */
     static final class FakeLog implements ReplicaLog {
         final List<Entry> entries = new CopyOnWriteArrayList<>();
         volatile boolean broken;
@@ -192,7 +195,7 @@ class MetadataReplicaTest {
         }
     }
 
-    // Applying.
+    // Applying entries
 
     @Test
     void committedEntriesAreAppliedInOrderAndPublished() {
@@ -210,7 +213,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void itsLogTellsThePartitionAndTheTerm() {
+    void logLinesIncludeThePartitionAndTheTerm() {
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
         lines.start();
         Logger logger = (Logger) LoggerFactory.getLogger(MetadataReplica.class);
@@ -226,7 +229,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void whatIsNotCommittedIsNotApplied() {
+    void uncommittedEntriesAreNotApplied() {
         follow(1, 2);
         assertThat(states.receiveMessage().metadata()).isEqualTo(ClusterMetadata.initial(VOTERS));
         log.append(1, new MetadataCommand.ClaimController(0, 2, "c"));
@@ -237,7 +240,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aFollowerHasCaughtUpWhenItHasAppliedWhatItsLeaderSaysIsCommitted() {
+    void followerIsCaughtUpOnceItAppliesTheLeadersCommitIndex() {
         log.append(1, EntryType.NOOP, Payload.EMPTY);
         log.append(1, new MetadataCommand.ClaimController(0, 2, "c"));
         follow(1, 2);
@@ -250,7 +253,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aLeaderHasCaughtUpWhenTheFirstEntryOfItsTermIsApplied() {
+    void leaderIsCaughtUpOnceItAppliesTheFirstEntryOfItsTerm() {
         log.append(1, new MetadataCommand.ClaimController(0, 2, "c"));
         owner.tell(new RaftEvent.RoleChanged(Role.LEADER, 2, OptionalInt.of(1), 2));
         log.append(2, EntryType.NOOP, Payload.EMPTY);
@@ -262,7 +265,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void havingCaughtUpOnceIsEnough() {
+    void caughtUpFlagSurvivesLossOfTheLeader() {
         lead(1);
         owner.tell(new RaftEvent.RoleChanged(Role.CANDIDATE, 2, OptionalInt.empty(), 1));
         propose(1, register(1, 1));
@@ -271,11 +274,11 @@ class MetadataReplicaTest {
         assertThat(view.caughtUp()).isTrue();
     }
 
-    // Proposing.
+    // Proposals
 
     @Test
-    void aProposalBeforeTheBrokerIsAMemberIsAnswered() { // found by chance: it was lost, and a start took five
-        // seconds longer
+    void proposalBeforeTheBrokerJoinsGetsNoLeader() { // Regression test: the proposal was dropped,
+        // which delayed startup by five seconds.
         TestProbe<ProposalOutcome> asker = KIT.createTestProbe();
         MetadataReplica.on(1, NoReplicas.INSTANCE)
                 .accept(new MetadataReplica.Propose(7, new MetadataCommand.ClaimController(0, 1, "c"), asker.ref()));
@@ -284,7 +287,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aLeadersProposalIsAnsweredWhenItIsApplied() {
+    void proposalOnTheLeaderCompletesWhenApplied() {
         lead(1);
         MetadataCommand claim = new MetadataCommand.ClaimController(0, 1, "c");
         propose(77, claim);
@@ -301,7 +304,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aProposalThatTheMemberRefusesIsSurelyNotDone() {
+    void proposalRejectedByRaftGetsNoLeader() {
         lead(1);
         propose(1, register(1, 1));
         RaftCommand.Propose proposed = raft.expectMessageClass(RaftCommand.Propose.class);
@@ -311,7 +314,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void theOutcomeOfWhatWasAppendedIsUnknownWhenLeadershipIsLost() {
+    void appendedProposalHasAnUnknownOutcomeWhenLeadershipIsLost() {
         lead(1);
         propose(1, register(1, 1));
         long proposalId = raft.expectMessageClass(RaftCommand.Propose.class).proposalId();
@@ -322,7 +325,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void theOutcomeOfWhatWasAppendedIsUnknownWhenLeadershipIsLostAndWonAgain() {
+    void appendedProposalHasAnUnknownOutcomeWhenLeadershipIsRegained() {
         lead(1);
         propose(1, register(1, 1));
         long proposalId = raft.expectMessageClass(RaftCommand.Propose.class).proposalId();
@@ -333,7 +336,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void anotherReplicaPassesTheProposalToTheLeaderWhoAnswers() {
+    void followerForwardsProposalsToTheLeader() {
         follow(1, 2);
         propose(5, register(1, 1));
 
@@ -344,7 +347,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void whatWasPassedToALeaderThatIsNoMoreIsNotWaitedFor() {
+    void forwardedProposalHasAnUnknownOutcomeWhenTheLeaderChanges() {
         follow(1, 2);
         propose(5, register(1, 1));
         leader.receiveMessage();
@@ -355,7 +358,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aLeaderTakesWhatWasPassedToIt() {
+    void leaderAcceptsForwardedProposals() {
         lead(1);
         replica.tell(new MetadataReplica.ForwardedProposal(5, MetadataCodec.toJson(register(1, 1)), outcomes.getRef()));
 
@@ -365,7 +368,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void whatWasPassedToTheWrongOneIsNotPassedOn() {
+    void forwardedProposalIsNotForwardedAgain() {
         follow(1, 2);
         replica.tell(new MetadataReplica.ForwardedProposal(5, MetadataCodec.toJson(register(1, 1)), outcomes.getRef()));
 
@@ -374,7 +377,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aForwardedCommandThatCannotBeReadIsRefusedAndHarmsNobody() {
+    void malformedForwardedProposalIsRejectedWithoutFailingTheReplica() {
         lead(1);
         replica.tell(new MetadataReplica.ForwardedProposal(5, "{\"v\":9}", outcomes.getRef()));
         outcomes.expectMessageClass(ProposalOutcome.ReplicaFailed.class);
@@ -385,27 +388,27 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void withoutALeaderTheAnswerComesAtOnce() {
+    void proposalFailsImmediatelyWithoutAReachableLeader() {
         propose(1, register(1, 1));
         outcomes.expectMessage(new ProposalOutcome.NoLeader(1));
 
-        follow(1, 3); // which cannot be reached
+        follow(1, 3); // broker 3 is unreachable
         propose(2, register(1, 1));
         outcomes.expectMessage(new ProposalOutcome.NoLeader(2));
     }
 
     @Test
-    void proposalsBeyondTheLimitAreRefused() {
+    void proposalsBeyondTheLimitAreRejected() {
         lead(1);
         IntStream.rangeClosed(1, PROPOSALS_MAX + 1).forEach(id -> propose(id, register(1, id)));
 
         outcomes.expectMessage(new ProposalOutcome.Overloaded(PROPOSALS_MAX + 1, PROPOSALS_MAX));
     }
 
-    // Learners.
+    // Learners
 
     @Test
-    void theLeaderMakesRegisteredBrokersThatDoNotVoteLearners() {
+    void leaderAddsRegisteredNonVotersAsLearners() {
         lead(1);
         log.append(1, new MetadataCommand.ClaimController(0, 1, "c"));
         log.append(1, register(1, 2));
@@ -423,7 +426,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aNewLeaderTellsItsLearnersAfterItKnowsAllOfThem() {
+    void newLeaderSetsLearnersOnlyAfterCatchingUp() {
         log.append(1, new MetadataCommand.ClaimController(0, 1, "c"));
         log.append(1, register(1, 7));
         log.append(1, register(1, 8));
@@ -438,14 +441,14 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aLiveBrokerBecomesALearnerBeforeItRegisters() {
+    void liveBrokerBecomesALearnerBeforeItRegisters() {
         lead(1);
         live = Set.of(1, 9);
         raft.expectMessage(members(VOTERS, Set.of(9)));
     }
 
     @Test
-    void theLeaderPassesTheTargetVotersToRaftAndTheMetadataFollowsTheConfiguration() {
+    void leaderPassesTargetVotersToRaftAndMetadataFollowsTheConfiguration() {
         lead(1);
         log.append(1, new MetadataCommand.ClaimController(0, 1, "c"));
         owner.tell(new RaftEvent.Committed(log.append(1, register(1, 7)), true));
@@ -475,10 +478,10 @@ class MetadataReplicaTest {
                 learners.stream().map(NodeId::new).collect(Collectors.toSet()));
     }
 
-    // Raft's messages, and the end.
+    // Raft messages and termination
 
     @Test
-    void messagesOfPeersAreDeliveredToTheMember() {
+    void peerMessagesAreDeliveredToTheRaftMember() {
         ReplicaMessage.PeerMessage message = new ReplicaMessage.PeerMessage(
                 "c",
                 KIT.<ReplicaMessage.PeerMessage>createTestProbe().getRef(),
@@ -489,7 +492,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void theClustersMetadataIsNeverDeleted() {
+    void metadataReplicaIgnoresDeletion() {
         lead(1);
         replica.tell(ReplicaMessage.Delete.INSTANCE);
         replica.tell(ReplicaMessage.Open.INSTANCE);
@@ -500,7 +503,7 @@ class MetadataReplicaTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"member failed", "member ended", "log unreadable", "entry unreadable", "entry missing"})
-    void aFailureIsToldAndEndsTheReplicasWork(String fault) {
+    void failureIsPublishedAndStopsTheReplica(String fault) {
         lead(1);
         propose(1, register(1, 1));
         long proposalId = raft.expectMessageClass(RaftCommand.Propose.class).proposalId();
@@ -536,7 +539,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aReplicaWhoseDamagedLogIsSetAsideEndsToBeStartedAgainAndWhatItKnewIsStillTold() {
+    void quarantineRestartsTheReplicaAndKeepsThePublishedState() {
         lead(1);
         owner.tell(new RaftEvent.SetAside());
         members.receiveMessage().tell(RaftCommand.Campaign.INSTANCE);
@@ -545,9 +548,9 @@ class MetadataReplicaTest {
         assertThat(view.caughtUp()).isTrue();
     }
 
-    /** Brokers delete what the metadata does not have: a piece of it would look as if all later topics were gone. */
+    /** Brokers delete replicas that are not in the metadata, and a partial replay would lack all later topics. */
     @Test
-    void aSecondLifeTellsNothingOlderThanTheFirst() {
+    void restartedReplicaNeverPublishesOlderMetadata() {
         follow(1, 2);
         log.append(1, EntryType.NOOP, Payload.EMPTY);
         log.append(1, new MetadataCommand.ClaimController(0, 2, "c"));
@@ -571,7 +574,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aSecondLifeThatFailsTellsWhatTheFirstKnew() {
+    void restartedReplicaThatFailsKeepsThePreviousMetadata() {
         lead(1);
         log.append(1, new MetadataCommand.ClaimController(0, 1, "c"));
         owner.tell(new RaftEvent.Committed(2, true));
@@ -588,7 +591,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aSnapshotTakesThePlaceOfWhatWasAppliedAndOfWhatWouldHaveBeen() {
+    void installedSnapshotReplacesTheAppliedState() {
         follow(1, 2);
         log.append(1, EntryType.NOOP, Payload.EMPTY);
         log.append(1, new MetadataCommand.ClaimController(0, 2, "c"));
@@ -609,7 +612,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void aReplicaBeginsWithTheSnapshotThatItsLogBeginsWith() {
+    void replicaStartsFromTheSnapshotAtTheStartOfItsLog() {
         ClusterMetadata found = ClusterMetadata.EMPTY
                 .apply(1, new MetadataCommand.ClaimController(0, 2, "c"))
                 .next();
@@ -619,14 +622,14 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void theOlderHalfOfALogThatIsTooLongMayGo() {
+    void olderHalfOfAnOversizedLogIsTruncated() {
         follow(1, 2);
         for (int i = 0; i < 9; i++) {
             log.append(1, EntryType.NOOP, Payload.EMPTY);
         }
         log.sizeBytes = LOG_BYTES_MAX + 1;
         owner.tell(new RaftEvent.Committed(9, true));
-        // It asks with each entry that it has applied: the log gets no shorter here.
+        // The fake log never shrinks, so the replica requests a truncation after every applied entry.
         raft.fishForMessage(
                 Duration.ofSeconds(10),
                 command -> command.equals(new RaftCommand.Trim(5))
@@ -641,7 +644,7 @@ class MetadataReplicaTest {
     }
 
     @Test
-    void everyEventOfTheMemberIsUnderstood() {
+    void everyRaftEventIsHandled() {
         List<RaftEvent> one = List.of(
                 new RaftEvent.Started(log, 0, 0, Optional.empty()),
                 new RaftEvent.RoleChanged(Role.FOLLOWER, 1, OptionalInt.empty(), 0),
@@ -674,7 +677,7 @@ class MetadataReplicaTest {
         replica.tell(new MetadataReplica.Propose(requestId, command, outcomes.getRef()));
     }
 
-    /** In that term, which begins at the end of the log, and is done with its first entry. */
+    /** Makes the replica the leader of this term and commits the term's first entry. */
     private void lead(long term) {
         long index = log.append(term, EntryType.NOOP, Payload.EMPTY);
         owner.tell(new RaftEvent.RoleChanged(Role.LEADER, term, OptionalInt.of(1), index));

@@ -24,7 +24,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Everything that can be wrong about a wish to move replicas. */
+/** Tests the validation of requests to reassign partitions and to drain or unregister brokers. */
 class MoveDecisionsTest {
     private static final ActorRef<ControllerReply> ANYONE =
             TestInbox.<ControllerReply>create().getRef();
@@ -32,7 +32,7 @@ class MoveDecisionsTest {
 
     private final ControllerDecisions decisions = new ControllerDecisions(
             100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> ControllerSettings.DEFAULT));
-    /** Topic orders, 5: partitions 0 on 1, 2, 3 and 1 on 2, 3, 1. */
+    /** Topic orders has partition 0 on brokers 1, 2, 3 and partition 1 on brokers 2, 3, 1. */
     private final ClusterMetadata metadata = apply(
             cluster(Set.of(1, 2, 3), 1, 2, 3, 4),
             Samples.createTopic(1, "orders", 3, List.of(List.of(1, 2, 3), List.of(2, 3, 1))));
@@ -75,10 +75,10 @@ class MoveDecisionsTest {
         return ((ControllerReply.Refused) answer(decision)).problem();
     }
 
-    // Reassigning.
+    // Reassignment
 
     @Test
-    void aReassignmentIsPlannedAndSubmitted() {
+    void reassignmentIsPlannedAndSubmitted() {
         Submit submit = (Submit) reassign(metadata, false, to("orders", 0, 1, 2, 4));
         assertThat(submit.command())
                 .isEqualTo(new MetadataCommand.ReassignPartitions(
@@ -93,23 +93,23 @@ class MoveDecisionsTest {
                 .extracting(ReplicaBalancer.Share::replicas)
                 .containsExactly(2, 2, 1, 1);
         assertThat(answer(reassign(metadata, true, to("orders", 0, 1, 2, 4))))
-                .as("only said")
+                .as("a dry run returns the same plan")
                 .isEqualTo(plan);
     }
 
     @Test
-    void aPartitionKeepsSoManyReplicasAsItsTopicAsksForInSync() {
+    void reassignmentBelowMinInSyncReplicasIsRejected() {
         ClusterMetadata asking = apply(
                 metadata,
                 new MetadataCommand.AlterTopic(
                         1, "orders", 6, new TreeMap<>(Map.of("min.insync.replicas", "2")), List.of()));
         assertThat(answer(reassign(asking, true, to("orders", 0, 1, 2)))).isInstanceOf(ControllerReply.MovePlan.class);
         assertThat(problem(reassign(asking, true, to("orders", 0, 1))))
-                .isEqualTo("orders-0: min.insync.replicas is 2, more than there are replicas: 1");
+                .isEqualTo("orders-0: min.insync.replicas is 2, which exceeds the replication factor of 1");
     }
 
     @Test
-    void whatDoesNotExistIsRefused() {
+    void unknownTopicPartitionOrBrokerIsRejected() {
         assertThat(answer(reassign(metadata, false, to("nothing", 0, 1))))
                 .isEqualTo(new ControllerReply.UnknownTopic("nothing"));
         assertThat(answer(reassign(metadata, false, to("orders", 2, 1))))
@@ -121,25 +121,25 @@ class MoveDecisionsTest {
     }
 
     @Test
-    void oneBrokerTwiceIsRefusedAndSoAreMoreReplicasThanBrokers() {
+    void duplicateBrokerInTheTargetIsRejected() {
         assertThat(problem(reassign(metadata, false, to("orders", 0, 1, 2, 2)))).contains("two replicas on broker 2");
         assertThat(problem(reassign(metadata, false, to("orders", 0, 1, 2, 3, 4, 1))))
                 .contains("two replicas on broker 1");
         assertThat(reassign(metadata, false, to("orders", 0, 1, 2, 3, 4)))
-                .as("all there are")
+                .as("every broker once")
                 .isInstanceOf(Submit.class);
     }
 
     @Test
-    void onePartitionTwiceIsRefused() {
+    void duplicatePartitionIsRejected() {
         assertThat(problem(reassign(metadata, false, to("orders", 0, 1), to("orders", 0, 2))))
-                .contains("named twice");
+                .contains("listed twice");
     }
 
     @Test
-    void aBrokerThatIsDrainedOrCannotBeReachedGetsNothing() {
+    void drainingOrUnreachableTargetIsRejected() {
         ClusterMetadata draining = apply(metadata, new MetadataCommand.SetBrokerState(1, 4, BrokerState.DRAINING));
-        assertThat(problem(reassign(draining, false, to("orders", 0, 1, 2, 4)))).contains("broker 4 is drained");
+        assertThat(problem(reassign(draining, false, to("orders", 0, 1, 2, 4)))).contains("broker 4 is draining");
         assertThat(problem(decisions.decide(
                         new ControllerCommand.ReassignPartitions(
                                 List.of(to("orders", 0, 1, 2, 4)), false, false, 1, ANYONE),
@@ -150,16 +150,15 @@ class MoveDecisionsTest {
     }
 
     @Test
-    void whatHasNoMajorityUpCannotBeMovedButItsMoveCanBeUndone() {
+    void reassignmentNeedsALiveMajorityButCancellationDoesNot() {
         ControllerCommand.ReassignPartitions away =
                 new ControllerCommand.ReassignPartitions(List.of(to("orders", 0, 1, 4)), false, false, 1, ANYONE);
         assertThat(decisions.decide(away, metadata, live(1, 3, 4), () -> ReplicaWeights.ALIKE))
-                .as("a majority can move it away from who is lost")
+                .as("a majority can reassign away from a lost broker")
                 .isInstanceOf(Submit.class);
         assertThat(problem(decisions.decide(away, metadata, live(1, 4), () -> ReplicaWeights.ALIKE)))
                 .isEqualTo(
-                        "orders-0 is on brokers [1, 2, 3], of which no majority can be reached, and nobody else can move it:"
-                                + " start them first");
+                        "orders-0 cannot be reassigned because a majority of its brokers [1, 2, 3] is unreachable; " + "start them first");
         ClusterMetadata moving = apply(metadata, ((Submit) reassign(metadata, false, to("orders", 0, 1, 4))).command());
         assertThat(decisions.decide(
                         new ControllerCommand.ReassignPartitions(List.of(to("orders", 0)), false, false, 1, ANYONE),
@@ -170,27 +169,26 @@ class MoveDecisionsTest {
     }
 
     @Test
-    void ofSeveralThatAreAskedForAllAreDoneOrNone() {
+    void multiPartitionRequestIsAllOrNothing() {
         assertThat(answer(reassign(metadata, false, to("orders", 0, 1, 2, 4), to("orders", 1, 9))))
                 .isEqualTo(new ControllerReply.UnknownBroker(9));
     }
 
     @Test
-    void aWishGoesBeforeBalancingAndADrainBeforeAWish() {
+    void requestOverridesRebalancingAndDrainOverridesARequest() {
         ClusterMetadata balancing = moving(ReassignmentCause.BALANCE, 1, 2, 4);
         assertThat(reassign(balancing, false, to("orders", 0, 4, 2, 3))).isInstanceOf(Submit.class);
 
         assertThat(problem(reassign(moving(ReassignmentCause.DRAIN, 1, 2, 4), false, to("orders", 0, 4, 2, 3))))
-                .startsWith("orders-0 is already moving to 1,2,4, since a broker is drained: cancel that first");
+                .startsWith("orders-0 is already being reassigned to 1,2,4 because a broker is draining; " + "cancel that reassignment first");
 
         ClusterMetadata asked = moving(ReassignmentCause.REQUESTED, 1, 2, 4);
         assertThat(((ControllerReply.MovePlan) answer(drain(asked, ALL, 4, true))).moves())
                 .singleElement()
-                .hasToString("orders-0 from 1,2,4 to 1,2,3: broker 4 is drained, which changes a move that somebody"
-                        + " asked for");
+                .hasToString("orders-0 from 1,2,4 to 1,2,3: broker 4 is drained, which overrides a requested reassignment");
     }
 
-    /** Partition 0 of orders is under way to these brokers. */
+    /** Returns metadata in which partition 0 of orders is being reassigned to these brokers. */
     private ClusterMetadata moving(ReassignmentCause cause, Integer... to) {
         return apply(
                 metadata,
@@ -199,8 +197,8 @@ class MoveDecisionsTest {
     }
 
     @Test
-    void whatIsUnderWayIsUndoneByCancelling() {
-        assertThat(problem(reassign(metadata, false, to("orders", 0)))).contains("not being moved");
+    void cancellationRevertsAReassignmentInProgress() {
+        assertThat(problem(reassign(metadata, false, to("orders", 0)))).contains("not being reassigned");
         ClusterMetadata moving =
                 apply(metadata, ((Submit) reassign(metadata, false, to("orders", 0, 1, 2, 4))).command());
         Submit cancel = (Submit) reassign(moving, false, to("orders", 0));
@@ -209,24 +207,24 @@ class MoveDecisionsTest {
     }
 
     @Test
-    void aPartitionThatIsMovingIsSentElsewhereOnlyByWhoSaysSo() {
+    void reassignmentInProgressIsRedirectedOnlyWithReplace() {
         ClusterMetadata moving =
                 apply(metadata, ((Submit) reassign(metadata, false, to("orders", 0, 1, 2, 4))).command());
         assertThat(problem(reassign(moving, false, to("orders", 0, 4, 2, 3))))
-                .isEqualTo("orders-0 is already moving to 1,2,4: cancel that first, or replace it (--replace)");
+                .isEqualTo("orders-0 is already being reassigned to 1,2,4; " + "cancel that reassignment first, or replace it (--replace)");
         Submit other = (Submit) reassign(moving, true, false, to("orders", 0, 4, 2, 3));
         assertThat(((ControllerReply.MovePlan) other.plan().orElseThrow()).moves())
                 .singleElement()
-                .hasToString("orders-0 from 1,2,4 to 4,2,3: requested, instead of the move to 1,2,4");
+                .hasToString("orders-0 from 1,2,4 to 4,2,3: requested, replacing the reassignment to 1,2,4");
         ClusterMetadata changed = apply(moving, other.command());
         assertThat(changed.topic("orders").orElseThrow().wanted(0)).containsExactly(4, 2, 3);
         assertThat(answer(reassign(changed, false, to("orders", 0, 4, 2, 3))))
-                .as("asked for again")
+                .as("a repeated request is a no-op")
                 .isInstanceOfSatisfying(ControllerReply.MovePlan.class, plan -> assertThat(plan.moves())
                         .isEmpty());
     }
 
-    // Replication factors.
+    // Replication factor
 
     private ControllerResult resize(ClusterMetadata known, LiveBrokers live, String topic, int replicationFactor) {
         return decisions.decide(
@@ -237,21 +235,21 @@ class MoveDecisionsTest {
     }
 
     @Test
-    void aTopicGetsMoreReplicasOrFewer() {
+    void replicationFactorCanBeRaisedOrLowered() {
         ClusterMetadata more = apply(metadata, ((Submit) resize(metadata, ALL, "orders", 4)).command());
         assertThat(more.topic("orders").orElseThrow().wanted(0)).containsExactly(1, 2, 3, 4);
         assertThat(more.topic("orders").orElseThrow().wanted(1)).containsExactly(2, 3, 1, 4);
 
         ClusterMetadata fewer = apply(metadata, ((Submit) resize(metadata, live(1, 2, 4), "orders", 2)).command());
         assertThat(fewer.topic("orders").orElseThrow().wanted(0))
-                .as("broker 3 is away")
+                .as("broker 3 is down")
                 .containsExactly(1, 2);
         assertThat(fewer.topic("orders").orElseThrow().wanted(1)).containsExactly(2, 1);
-        assertThat(resize(metadata, ALL, "orders", 3)).as("as it is").isInstanceOf(Respond.class);
+        assertThat(resize(metadata, ALL, "orders", 3)).as("unchanged").isInstanceOf(Respond.class);
     }
 
     @Test
-    void aPartitionThatIsAddedMeanwhileHasAsManyReplicasAsTheOthersWill() {
+    void partitionAddedDuringAChangeGetsTheTargetReplicationFactor() {
         ClusterMetadata moving = apply(metadata, ((Submit) resize(metadata, ALL, "orders", 2)).command());
         Submit growth = (Submit) decisions.decide(
                 new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 3, List.of(), 1, ANYONE),
@@ -263,7 +261,7 @@ class MoveDecisionsTest {
     }
 
     @Test
-    void moreReplicasThanThereAreBrokersAreRefusedAndSoAreNone() {
+    void replicationFactorOutsideTheAvailableBrokersIsRejected() {
         assertThat(answer(resize(metadata, ALL, "orders", 5)))
                 .isEqualTo(new ControllerReply.InvalidReplicationFactor(5, 4));
         assertThat(answer(resize(metadata, live(1, 2, 3), "orders", 4)))
@@ -276,10 +274,10 @@ class MoveDecisionsTest {
         assertThat(answer(resize(metadata, ALL, "nothing", 1))).isEqualTo(new ControllerReply.UnknownTopic("nothing"));
     }
 
-    // Draining.
+    // Draining
 
     @Test
-    void aDrainIsAMarkAndItsMovesAreTold() {
+    void drainWritesOnlyTheBrokerStateAndReturnsThePlan() {
         Submit submit = (Submit) drain(metadata, ALL, 3, false);
         assertThat(submit.command()).isEqualTo(new MetadataCommand.SetBrokerState(1, 3, BrokerState.DRAINING));
         assertThat(submit.plan().orElseThrow().moves())
@@ -291,17 +289,16 @@ class MoveDecisionsTest {
     }
 
     @Test
-    void aDrainThatWouldLeaveTooFewBrokersIsRefused() {
+    void drainThatWouldLeaveTooFewBrokersIsRejected() {
         assertThat(problem(drain(metadata, live(1, 2, 3), 3, false)))
-                .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: 3 replicas, and no other broker for"
-                        + " that on broker 3");
+                .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: " + "3 replicas are needed, but no broker can replace broker 3");
         ClusterMetadata one = apply(metadata, new MetadataCommand.SetBrokerState(1, 4, BrokerState.DRAINING));
         assertThat(problem(drain(one, ALL, 3, true))).contains("cannot be drained");
     }
 
-    /** Brokers 1, 2 and 3 vote on it, and who is drained is stopped next. */
+    /** Brokers 1, 2 and 3 are the metadata voters, and a drained broker is expected to be stopped next. */
     @Test
-    void aVoterIsDrainedOnlyIfItIsReplacedOrAMajorityIsLeft() {
+    void voterIsDrainedOnlyIfItIsReplacedOrAMajorityRemains() {
         ClusterMetadata empty = cluster(Set.of(1, 2, 3), 1, 2, 3, 4);
         assertThat(drain(empty, live(1, 2, 3), 2, false)).isInstanceOf(Submit.class);
         assertThat(drain(empty, live(2, 3, 4), 2, false))
@@ -311,35 +308,33 @@ class MoveDecisionsTest {
                 .contains("broker 2 cannot be drained", "only [3] of the metadata voters [1, 2, 3] would be left");
         ClusterMetadata draining = apply(empty, new MetadataCommand.SetBrokerState(1, 1, BrokerState.DRAINING));
         assertThat(problem(drain(draining, live(1, 2, 3), 2, true))).contains("only [3]");
-        assertThat(drain(empty, live(2, 3, 4), 4, false)).as("does not vote").isInstanceOf(Submit.class);
+        assertThat(drain(empty, live(2, 3, 4), 4, false)).as("not a voter").isInstanceOf(Submit.class);
     }
 
     @Test
-    void ofManyPartitionsThatCannotBeMovedTheFirstAreNamed() {
+    void longListOfBlockedPartitionsIsAbbreviated() {
         ClusterMetadata many =
                 apply(metadata, Samples.createTopic(1, "pairs", 2, Collections.nCopies(60, List.of(3, 1))));
         assertThat(problem(drain(many, live(1, 3), 3, false)))
-                .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: 3 replicas, and no other broker for"
-                        + " that on broker 3; pairs-0, pairs-1, pairs-2 and 57 more: 2 replicas, and no other"
-                        + " broker for that on broker 3");
+                .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: " + "3 replicas are needed, but no broker can replace broker 3; " + "pairs-0, pairs-1, pairs-2 and 57 more: " + "2 replicas are needed, but no broker can replace broker 3");
     }
 
     @Test
-    void anUnknownBrokerIsNeitherDrainedNorGivenUp() {
+    void unknownBrokerCannotBeDrainedOrUnregistered() {
         assertThat(answer(drain(metadata, ALL, 9, false))).isEqualTo(new ControllerReply.UnknownBroker(9));
         assertThat(answer(unregister(metadata, ALL, 9))).isEqualTo(new ControllerReply.UnknownBroker(9));
     }
 
     @Test
-    void whatIsSoAlreadyIsNotWrittenAgain() {
+    void repeatedDrainIsNotWrittenAgain() {
         ClusterMetadata draining = apply(metadata, new MetadataCommand.SetBrokerState(1, 3, BrokerState.DRAINING));
         assertThat(drain(draining, ALL, 3, false)).isInstanceOf(Respond.class);
     }
 
-    // Giving up.
+    // Unregistering
 
     @Test
-    void onlyABrokerThatIsEmptyStoppedAndNoVoterIsGivenUp() {
+    void onlyAnEmptyStoppedNonVoterCanBeUnregistered() {
         assertThat(problem(unregister(metadata, live(1, 2, 4), 3))).contains("is a metadata voter");
         assertThat(problem(unregister(metadata, ALL, 4))).contains("is running");
         ClusterMetadata moving =

@@ -24,7 +24,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** What is told of a move before it is made. */
+/** Tests the plan that is returned before a reassignment starts. */
 class MovePlanTest {
     private static final ActorRef<ControllerReply> ANYONE =
             TestInbox.<ControllerReply>create().getRef();
@@ -33,7 +33,7 @@ class MovePlanTest {
 
     private final ControllerDecisions decisions = new ControllerDecisions(
             100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> ControllerSettings.DEFAULT));
-    /** Topic orders: partition 0, which has all the load, on 1 and 2, partition 1 on 2 and 3. */
+    /** Topic orders has partition 0, with all the load, on brokers 1 and 2, and partition 1 on brokers 2 and 3. */
     private final ClusterMetadata metadata =
             apply(cluster(1, 2, 3), Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(2, 3))));
 
@@ -70,14 +70,14 @@ class MovePlanTest {
     }
 
     @Test
-    void aReassignmentIsToldWithTheLoadThatItMoves() {
+    void reassignmentPlanShowsTheLoadBeforeAndAfter() {
         ControllerCommand.Destination to = new ControllerCommand.Destination("orders", 0, List.of(3, 2));
         assertMovesTheLoadFrom1To3(
                 planned(new ControllerCommand.ReassignPartitions(List.of(to), false, true, 1, ANYONE), metadata));
     }
 
     @Test
-    void aDrainIsToldWithTheLoadThatItMovesAlsoWhileItGoesOn() {
+    void drainPlanShowsTheLoadEvenWhileTheDrainIsRunning() {
         assertMovesTheLoadFrom1To3(planned(drain(1), metadata));
         ClusterMetadata draining = apply(metadata, new MetadataCommand.SetBrokerState(1, 1, BrokerState.DRAINING));
         assertMovesTheLoadFrom1To3(planned(drain(1), draining));

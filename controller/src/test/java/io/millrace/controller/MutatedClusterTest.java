@@ -10,7 +10,10 @@ import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
-/** The simulation of the cluster finds mistakes in the code that it is there to test, within the seeds of {@link ClusterSimulationTest}. */
+/**
+ * Mutation tests that check that the cluster simulation detects injected bugs within the seeds of
+ * {@link ClusterSimulationTest}.
+ */
 @Tag("slow")
 class MutatedClusterTest {
     private static final long SEEDS = Long.getLong("millrace.sim.cluster.bugs.seeds", 100);
@@ -34,39 +37,39 @@ class MutatedClusterTest {
                             "if (!isOneTooMany()) {",
                             "if (!isOneTooMany() || keepsLearners) {"))),
             new Mutant(
-                    "commands of a controller that was superseded are applied",
+                    "commands from a superseded controller are applied",
                     List.of(
                             new Patch(
                                     CLUSTER,
                                     "if (command.epoch() != controllerEpoch) {",
                                     "if (command.epoch() != controllerEpoch && command instanceof MetadataCommand.ClaimController) {"))),
             new Mutant(
-                    "a broker deletes its replica before the metadata says that the partition has moved",
+                    "a broker deletes its replica before the reassignment is complete in the metadata",
                     List.of(new Patch(
                             TOPIC,
                             "return replicas(partition).contains(brokerId)\n",
                             "return wanted(partition).contains(brokerId)\n"))),
             new Mutant(
-                    "a replica whose broker lost its disk votes at once",
+                    "a replica whose broker lost its disk votes immediately",
                     List.of(new Patch(
                             HARD_STATE,
                             "return new HardState(term, vote, incarnation, true, List.of());",
                             "return new HardState(term, vote, incarnation, false, List.of());"))),
             new Mutant(
-                    "the report that an earlier wish was fulfilled counts for the next one",
+                    "a completion report for an earlier reassignment completes the next one",
                     List.of(new Patch(CLUSTER, "known.index() == done.index() && ", ""))),
             new Mutant(
-                    "who cancels a move has the replicas deleted that it had made",
+                    "cancelling a reassignment deletes the replicas that it created",
                     List.of(new Patch(TOPIC, "known.former().contains(brokerId)\n", "false\n"))));
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("MUTANTS")
-    void isFound(Mutant mutant) throws IOException, ReflectiveOperationException {
+    void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(ClusterSimulation.class.getName())
                 .getMethod("hunt", long.class)
                 .invoke(null, SEEDS);
         System.out.printf("%s: %s%n", mutant, found);
-        assertThat(found).as("what finds it within %s seeds", SEEDS).isNotNull();
+        assertThat(found).as("a violated property within %s seeds", SEEDS).isNotNull();
     }
 }

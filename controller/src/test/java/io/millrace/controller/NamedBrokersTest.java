@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Topics whose brokers a user names. */
+/** Tests topics with a manual replica assignment. */
 class NamedBrokersTest {
     private static final ActorRef<ControllerReply> ANYONE =
             TestInbox.<ControllerReply>create().getRef();
@@ -50,7 +50,7 @@ class NamedBrokersTest {
     }
 
     @Test
-    void partitionsAreWhereTheyAreSaidToBeHoweverUneven() {
+    void assignmentIsUsedEvenIfUneven() {
         List<List<Integer>> named = List.of(List.of(3, 1), List.of(3, 1));
 
         MetadataCommand created = Samples.createTopic(1, "orders", 2, named, new TreeMap<>());
@@ -59,14 +59,14 @@ class NamedBrokersTest {
     }
 
     @Test
-    void whatTheAssignmentDoesNotSayMustNotBeAskedFor() {
+    void countsMustMatchTheAssignment() {
         List<List<Integer>> named = List.of(List.of(1, 2), List.of(2, 3));
         assertThat(problem(create(3, 0, named)))
-                .isEqualTo("brokers are named for 2 partitions, and the new ones are 0 to 2");
+                .isEqualTo("the assignment lists 2 partitions, but the new partitions are 0 to 2");
         assertThat(problem(create(0, 3, named))).isEqualTo("partition 0 has 2 replicas, not 3");
         assertThat(problem(create(0, -1, named))).isEqualTo("partition 0 has 2 replicas, not -1");
         assertThat(((ControllerResult.Respond) create(0, 0, List.of())).reply())
-                .as("neither a number nor brokers")
+                .as("neither a partition count nor an assignment")
                 .isEqualTo(new ControllerReply.InvalidPartitions(0, LIMIT));
         List<List<Integer>> tooMany = List.of(List.of(1), List.of(1), List.of(1), List.of(1), List.of(1), List.of(1));
         assertThat(((ControllerResult.Respond) create(0, 0, tooMany)).reply())
@@ -74,34 +74,34 @@ class NamedBrokersTest {
     }
 
     @Test
-    void eachPartitionHasAsManyReplicasAndNoBrokerTwice() {
+    void partitionsNeedEqualReplicaCountsAndDistinctBrokers() {
         assertThat(problem(create(0, 0, List.of(List.of(1, 2), List.of(3)))))
                 .isEqualTo("partition 1 has 1 replicas, not 2");
         assertThat(problem(create(0, 0, List.of(List.of(1), List.of())))).isEqualTo("partition 1 needs a replica");
         assertThat(problem(create(0, 0, List.of(List.of(), List.of(1))))).isEqualTo("partition 0 needs a replica");
         assertThat(problem(create(0, 0, List.of(List.of(1, 2), List.of(3, 3)))))
-                .isEqualTo("partition 1 has a broker twice: [3, 3]");
+                .isEqualTo("partition 1 lists a broker twice: [3, 3]");
     }
 
     @Test
-    void brokersMustBeThereToStay() {
+    void brokersMustBeRegisteredAndNotDraining() {
         assertThat(problem(create(0, 0, List.of(List.of(1, 2), List.of(1, 9)))))
                 .isEqualTo("partition 1 has a replica on a broker that is not registered: [1, 9]");
         metadata = apply(metadata, new MetadataCommand.SetBrokerState(1, 3, BrokerState.DRAINING));
         assertThat(problem(create(0, 0, List.of(List.of(1, 2), List.of(2, 3)))))
-                .isEqualTo("partition 1: broker 3 is drained");
+                .isEqualTo("partition 1: broker 3 is draining");
     }
 
     @Test
-    void aMajorityOfEachPartitionMustBeWithinReach() {
+    void eachPartitionNeedsAReachableMajority() {
         live = live(1, 2);
         assertThat(command(create(0, 0, List.of(List.of(3, 1, 2))))).isInstanceOf(MetadataCommand.CreateTopic.class);
         assertThat(problem(create(0, 0, List.of(List.of(1, 2, 3), List.of(1, 3, 4)))))
-                .isEqualTo("partition 1 could elect no leader: of brokers [1, 3, 4] only 1 can be reached");
+                .isEqualTo("partition 1 could not elect a leader: only 1 of brokers [1, 3, 4] can be reached");
     }
 
     @Test
-    void partitionsThatAreAddedGoWhereTheyAreSaidTo() {
+    void addedPartitionsUseTheAssignment() {
         metadata = apply(metadata, Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2))));
         TopicMetadata before = metadata.topic("orders").orElseThrow();
         List<List<Integer>> named = List.of(List.of(3, 4), List.of(3, 1));
@@ -111,28 +111,27 @@ class NamedBrokersTest {
         assertThat(growth).isEqualTo(new MetadataCommand.AlterTopic(1, "orders", before.id(), new TreeMap<>(), named));
         metadata = apply(metadata, growth);
         assertThat(((ControllerResult.Respond) grow(3, named)).reply())
-                .as("asked again, since the answer was lost")
+                .as("a retry after a lost response")
                 .isInstanceOf(ControllerReply.TopicAltered.class);
         assertThat(problem(grow(3, List.of(List.of(4, 3), List.of(3, 1)))))
-                .as("another wish")
-                .isEqualTo("brokers are named for 2 partitions, and none is new");
+                .as("a different assignment")
+                .isEqualTo("the assignment lists 2 partitions, but none is being added");
     }
 
     @Test
-    void brokersAreNamedForNewPartitionsOnly() {
+    void assignmentAppliesOnlyToNewPartitions() {
         metadata = apply(metadata, Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2))));
         assertThat(problem(grow(1, List.of(List.of(3, 1)))))
-                .isEqualTo("brokers are named for new partitions, which begin with 2; those that there are can be"
-                        + " reassigned");
+                .isEqualTo("an assignment applies only to new partitions, which start at 2; " + "reassign existing partitions instead");
         assertThat(problem(grow(5, List.of(List.of(3, 1)))))
-                .isEqualTo("brokers are named for 1 partition, and the new ones are 2 to 4");
+                .isEqualTo("the assignment lists 1 partition, but the new partitions are 2 to 4");
     }
 
     @Test
-    void partitionsThatAreAddedAreCheckedAsOthersAre() {
+    void addedPartitionsAreValidatedLikeNewOnes() {
         metadata = apply(metadata, Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2))));
         assertThat(problem(grow(0, List.of(List.of(3, 4)))))
-                .isEqualTo("brokers are named for 1 partition, and none is new");
+                .isEqualTo("the assignment lists 1 partition, but none is being added");
         assertThat(problem(grow(2, List.of(List.of(3))))).isEqualTo("partition 1 has 1 replicas, not 2");
         assertThat(problem(grow(2, List.of(List.of(3, 9)))))
                 .isEqualTo("partition 1 has a replica on a broker that is not registered: [3, 9]");

@@ -4,7 +4,7 @@ import io.millrace.partition.replica.PeerRouter;
 import io.millrace.partition.replica.ReplicaId;
 import io.millrace.partition.replica.ReplicaMessage;
 
-/** Nobody can be reached. */
+/** A router for which no broker is reachable. */
 enum NoReplicas implements PeerRouter {
     INSTANCE;
 

@@ -3,7 +3,7 @@ package io.millrace.controller;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
 
-/** Nobody listens. */
+/** A reply address that no test reads. */
 final class NoReplies {
     static final ActorRef<ControllerReply> REF =
             TestInbox.<ControllerReply>create().getRef();

@@ -11,7 +11,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 
-/** Somebody who makes topics and deletes them, drains brokers, moves partitions, evens them out, and changes his mind. */
+/**
+ * A simulated operator that randomly creates and deletes topics, drains brokers, reassigns partitions, rebalances, and
+ * cancels these operations.
+ */
 final class Operator {
     private static final long TIMEOUT_MILLIS = 1_000;
     private static final int TOPICS = 4;
@@ -20,14 +23,14 @@ final class Operator {
     private final int replicasMin;
     private final int replicasMax;
 
-    /** @param replicasMin of partitions that he makes or moves */
+    /** @param replicasMin the minimum replica count of the partitions that it creates or reassigns */
     Operator(Random random, int replicasMin, int replicasMax) {
         this.random = random;
         this.replicasMin = replicasMin;
         this.replicasMax = replicasMax;
     }
 
-    /** What he wants next, if anything. */
+    /** Returns the next random request, if any. */
     Optional<ControllerCommand.Request> wish(ClusterMetadata metadata) {
         if (metadata.brokers().isEmpty()) {
             return Optional.empty();
@@ -86,7 +89,7 @@ final class Operator {
         return new ControllerCommand.SetBrokerState(broker, state, false, TIMEOUT_MILLIS, NoReplies.REF);
     }
 
-    /** Or takes it back. */
+    /** Returns a random reassignment, cancellation or replication factor change. */
     private Optional<ControllerCommand.Request> reassign(ClusterMetadata metadata, List<Integer> brokers) {
         List<TopicMetadata> topics = new ArrayList<>(metadata.topics().values());
         if (topics.isEmpty()) {

@@ -24,7 +24,7 @@ class QuorumPlannerTest {
         return new QuorumPlanner(metadata, live, size);
     }
 
-    /** The target after the controller's own change, which must be stable. */
+    /** Applies the controller's automatic change, checks that it is stable, and returns the target. */
     private Set<Integer> target() {
         planner().automaticChange(lost).ifPresent(command -> metadata = apply(metadata, command));
         assertThat(planner().automaticChange(lost)).isEmpty();
@@ -49,7 +49,7 @@ class QuorumPlannerTest {
     }
 
     @Test
-    void theQuorumGrowsOnlyToOddSizesAndNotBeyondTheConfiguredOne() {
+    void quorumGrowsOnlyToOddSizesUpToTheConfiguredOne() {
         metadata = cluster(Set.of(1), 1, 2, 3, 4, 5);
         live = Set.of(1, 2);
         assertThat(target()).containsExactly(1);
@@ -64,7 +64,7 @@ class QuorumPlannerTest {
     }
 
     @Test
-    void aSmallerSettingNeverShrinksTheQuorum() {
+    void smallerSettingNeverShrinksTheQuorum() {
         size = 1;
         assertThat(target()).containsExactly(1, 2, 3);
     }
@@ -78,7 +78,7 @@ class QuorumPlannerTest {
     }
 
     @Test
-    void anUnreachableVoterIsReplacedOnlyWhenItIsLost() {
+    void unreachableVoterIsReplacedOnlyWhenItIsLost() {
         live = Set.of(1, 2, 4);
         assertThat(target()).containsExactly(1, 2, 3);
         lost = Set.of(3);
@@ -86,7 +86,7 @@ class QuorumPlannerTest {
     }
 
     @Test
-    void aDrainingVoterStaysUnlessAnotherBrokerReplacesIt() {
+    void drainingVoterStaysUnlessAnotherBrokerReplacesIt() {
         drain(2);
         assertThat(target()).containsExactly(1, 3, 4);
         live = Set.of(1, 2, 3);
@@ -107,7 +107,7 @@ class QuorumPlannerTest {
     }
 
     @Test
-    void theControllerDoesNotUndoAnOperatorsChanges() {
+    void controllerDoesNotUndoAnOperatorsChanges() {
         submit(planner().add(4));
         raftReachesTarget();
         assertThat(target()).containsExactly(1, 2, 3, 4);
@@ -122,13 +122,13 @@ class QuorumPlannerTest {
     }
 
     @Test
-    void aRemovedVoterIsReplacedInTheSameChange() {
+    void removedVoterIsReplacedInTheSameChange() {
         submit(planner().remove(1));
         assertThat(metadata.quorum().target()).containsExactly(2, 3, 4);
     }
 
     @Test
-    void aRemovalThatWouldLoseTheQuorumIsRefused() {
+    void removalThatWouldLoseTheQuorumIsRejected() {
         live = Set.of(1, 2);
         assertThat(refusal(planner().remove(2)))
                 .contains("the quorum would be lost", "only [1] of the new voters [1, 3]");

@@ -41,9 +41,9 @@ class ReplicaBalanceTest {
     }
 
     @Test
-    void whileABrokerIsAwayItIsRefusedAndNotToBeTriedAgain() {
+    void rebalanceIsRejectedAsNonRetriableWhileABrokerIsDown() {
         ControllerReply refused = new ControllerReply.Refused(
-                "nothing is moved to even out what brokers carry while broker 4 cannot be reached");
+                "replicas cannot be rebalanced while broker 4 cannot be reached");
         LiveBrokers without4 = live(1, 2, 3);
         assertThat(balance.planned(idle, without4, withBusy(1))).isEqualTo(refused);
         assertThat(balance.decide(Mode.BEGIN, idle, without4, withBusy(1)))
@@ -52,9 +52,9 @@ class ReplicaBalanceTest {
                 .isInstanceOf(ControllerResult.Submit.class);
     }
 
-    /** Else a broker that was just given something would look as if it had hardly anything to do, and be given more. */
+    /** Otherwise a broker that just received a replica would look nearly idle and be given more. */
     @Test
-    void whatPartitionsWeighIsLookedAtOnceForAllMovesTogether() {
+    void weightsAreFrozenForTheWholeRebalance() {
         begin(withBusy(1));
         List<ReplicaMove> first = balance.next(going, ALL);
         assertThat(first.get(0).from()).containsExactly(1);
@@ -66,10 +66,10 @@ class ReplicaBalanceTest {
     }
 
     @Test
-    void aControllerThatTakesOverGoesOnWhenItHasHeardWhatPartitionsWeigh() {
+    void newControllerResumesOnceItHasWeights() {
         assertThat(balance.next(going, ALL)).isEmpty();
-        assertThat(balance.isToChange(going)).as("nothing is known yet").isFalse();
-        assertThat(balance.state(going)).startsWith("moves replicas");
+        assertThat(balance.isToChange(going)).as("no weights are known yet").isFalse();
+        assertThat(balance.state(going)).startsWith("rebalancing");
 
         balance.cycle(going, ALL, withBusy(1));
         assertThat(balance.next(going, ALL).get(0).from()).containsExactly(1);
@@ -77,7 +77,7 @@ class ReplicaBalanceTest {
     }
 
     @Test
-    void itIsOverWhenNothingIsLeftAndNothingIsUnderWay() {
+    void rebalanceEndsWhenNothingIsPlannedOrInProgress() {
         begin(withBusy(1));
         List<ReplicaMove> last = balance.next(going, ALL);
         ClusterMetadata moving = begun(going, last);
@@ -96,12 +96,12 @@ class ReplicaBalanceTest {
         assertThat(balance.isToChange(moved)).isTrue();
         assertThat(balance.next(moved, live(1, 2, 3))).isEmpty();
         assertThat(balance.isToChange(moved))
-                .as("broker 4 is away, and comes back")
+                .as("the rebalance waits for broker 4 to return")
                 .isFalse();
     }
 
     @Test
-    void whoStopsUndoesWhatIsUnderWayWhicheverControllerBeganIt() {
+    void stopRevertsReassignmentsStartedByAnyController() {
         begin(withBusy(1));
         List<ReplicaMove> moves = balance.next(going, ALL);
         ClusterMetadata moving = begun(going, moves);
@@ -114,7 +114,7 @@ class ReplicaBalanceTest {
                 .allMatch(back ->
                         back.to().equals(idle.topic(back.topic()).orElseThrow().replicas(back.partition())));
         assertThat(next.decide(Mode.STOP, stopped, ALL, withBusy(1)))
-                .as("asked for again")
+                .as("a repeated request is a no-op")
                 .isInstanceOf(ControllerResult.Respond.class);
     }
 }

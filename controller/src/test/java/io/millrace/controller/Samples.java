@@ -16,7 +16,7 @@ import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Supplier;
 
-/** Brokers and clusters that tests start from. */
+/** Sample brokers and clusters for tests. */
 public final class Samples {
     public static final UUID TOPIC_UUID = UUID.fromString("0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e");
 
@@ -58,12 +58,12 @@ public final class Samples {
         return new MetadataCommand.RegisterBroker(epoch, Optional.empty(), Optional.empty(), broker(broker));
     }
 
-    /** Cluster {@code c}, ruled in epoch 1 from broker 1, with these brokers. */
+    /** Returns cluster {@code c} with these brokers, and a controller on broker 1 in epoch 1. */
     public static ClusterMetadata cluster(int... brokers) {
         return cluster(Set.of(), brokers);
     }
 
-    /** The same, bootstrapped with these metadata voters. */
+    /** Returns the same cluster, bootstrapped with these metadata voters. */
     public static ClusterMetadata cluster(Set<Integer> voters, int... brokers) {
         ClusterMetadata metadata =
                 apply(ClusterMetadata.initial(voters), new MetadataCommand.ClaimController(0, 1, "c"));
@@ -78,8 +78,8 @@ public final class Samples {
     }
 
     /**
-     * A broker whose controller goes by these and on which anything can be set, but {@code fixed}, and but to {@code bad}; {@code
-     * of-controller} only for all brokers.
+     * Returns a configuration with these controller settings. It rejects the name {@code fixed} and the value
+     * {@code bad}, and treats {@code of-controller} as a controller setting.
      */
     public static BrokerConfiguration configuration(Supplier<ControllerSettings> settings) {
         return new BrokerConfiguration() {
@@ -105,7 +105,7 @@ public final class Samples {
         };
     }
 
-    /** These brokers, each as the member {@code member-<id>}. */
+    /** Returns these brokers as live, each with the address {@code member-<id>}. */
     public static LiveBrokers live(int... brokers) {
         NavigableMap<Integer, NavigableSet<String>> members = new TreeMap<>();
         Arrays.stream(brokers).forEach(broker -> members.put(broker, new TreeSet<>(Set.of("member-" + broker))));

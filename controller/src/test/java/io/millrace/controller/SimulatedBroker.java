@@ -27,16 +27,16 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A broker's process, from its start to its end: what {@code ReplicaManager}, {@link MetadataReplica} and the cluster singleton do. It goes by its own replica of the
- * metadata, and by whom it can reach.
+ * One incarnation of a simulated broker. It models {@code ReplicaManager}, {@link MetadataReplica} and the cluster
+ * singleton, using only its own metadata replica and its own view of reachability.
  */
 final class SimulatedBroker implements SimulatedBrokers.Software {
-    /** Until others are held for lost; they are back at once. */
+    /** The time until a silent broker counts as unreachable. It counts as reachable again immediately. */
     private static final long PATIENCE_MILLIS = 2_000;
 
     private static final long AGAIN_MILLIS = 1_000;
 
-    /** Which wish, and which life of the replica knows it. */
+    /** The reassignment that was last sent, and the replica incarnation that received it. */
     private record Told(long index, int life) {}
 
     private final int id;
@@ -45,7 +45,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
     private final SimulatedGroup group;
 
     private ClusterMetadata metadata = ClusterMetadata.EMPTY;
-    /** What it knows was all that there was, once in this process. */
+    /** Whether the metadata has been up to date at some point in this incarnation. */
     private boolean caughtUp;
 
     private int lifeCaughtUp;
@@ -53,10 +53,10 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
     private final Map<Integer, Long> reachedMillis = new HashMap<>();
     private final Map<SimulatedGroup, Told> targets = new HashMap<>();
     private final Set<MetadataCommand.PartitionReassigned> reportedMoves = new LinkedHashSet<>();
-    /** Until when, by the number of the command. */
+    /** The release times of delayed proposals, by command number. */
     private final Map<Long, Long> held = new TreeMap<>();
 
-    /** Where to answer, by the number of the command. */
+    /** The brokers to reply to, by command number. */
     private final Map<Long, Integer> taken = new TreeMap<>();
 
     private @Nullable SimulatedController controller;
@@ -107,7 +107,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
     }
 
-    // ----------------------------------------------------------------------------------------------------- the others
+    // Other brokers
 
     private void lookAround() {
         for (int other : cluster.brokerIds()) {
@@ -132,7 +132,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         return Samples.live(reachable().stream().mapToInt(broker -> broker).toArray());
     }
 
-    /** Where the controller runs, as far as can be seen from here: on the broker that has been up for longest. */
+    /** Returns the controller's broker as seen from here: the reachable one that has been up the longest. */
     private Optional<Integer> controllerAt() {
         return reachable().stream()
                 .min(Comparator.<Integer>comparingLong(brokers::startedMicros)
@@ -154,12 +154,12 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
     }
 
-    /** The next one begins at once, and knows nothing of this one. */
+    /** Stops the controller. A new one starts immediately, without the old one's state. */
     void endController() {
         controller = null;
     }
 
-    /** Somebody asks the controller that runs here; nobody answers if none does. */
+    /** Passes a request to the local controller, or drops it if there is none. */
     void ask(ControllerCommand.Request request) {
         if (controller != null) {
             controller.ask(request);
@@ -170,9 +170,9 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         tellController(broker -> broker.ask(request));
     }
 
-    // ------------------------------------------------------------------------------------------------------- metadata
+    // Metadata
 
-    /** As {@link MetadataReplica} publishes it. */
+    /** Updates the local metadata as {@link MetadataReplica} would publish it. */
     private void readMetadata() {
         Optional<CommandHistory.Machine> replica = group.stateOn(id).map(CommandHistory.Machine.class::cast);
         boolean knowsAll = replica.filter(CommandHistory.Machine::knowsAll).isPresent();
@@ -191,7 +191,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
     }
 
-    /** @return the command's number; it may be lost, or applied much later */
+    /** @return the command's number; the command may be lost or applied much later */
     long propose(SimulatedController by, MetadataCommand command) {
         long number = group.nextValue();
         cluster.commands().propose(number, by, command);
@@ -200,7 +200,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         return number;
     }
 
-    /** Proposals to the metadata's leader, some of them so late that another controller has taken over. */
+    /** Forwards proposals to the metadata leader. Some are delayed until after another controller has taken over. */
     private void passOn() {
         OptionalInt leader = group.leaderKnownTo(id);
         held.entrySet().removeIf(proposal -> {
@@ -236,7 +236,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
     }
 
-    // ------------------------------------------------------------------------------------------------------- replicas
+    // Replicas
 
     private BrokerRegistration registration() {
         return Samples.broker(id, "directory-" + id + "-" + brokers.disksLost(id));
@@ -253,7 +253,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
     }
 
-    /** Runs those that the metadata gives this broker, and deletes the others. */
+    /** Runs the replicas that the metadata assigns to this broker, and deletes the others. */
     private void replicas() {
         cluster.groups().forEach((name, replica) -> {
             Optional<TopicMetadata> topic = name.topicIn(metadata);
@@ -279,7 +279,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
     }
 
-    /** Some partitions have much more to do than others. */
+    /** Reports a skewed load, in which some partitions are much busier than others. */
     private void reportLoad() {
         Map<Long, List<PartitionLoad>> led = new TreeMap<>();
         cluster.groups().forEach((name, replica) -> {
@@ -304,7 +304,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
     }
 
-    /** The controller wants another leader. */
+    /** Starts a leadership transfer for the controller. */
     void handOver(LeaderMove move) {
         cluster.leaderIsMoved();
         SimulatedGroup moved =
@@ -314,7 +314,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         }
     }
 
-    /** Those led here that are where they were to go. */
+    /** Reports the completed reassignments of the partitions led here. */
     private void reportMoves() {
         List<MetadataCommand.PartitionReassigned> done = new ArrayList<>();
         cluster.groups().forEach((name, replica) -> name.topicIn(metadata)
@@ -328,7 +328,10 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         report(done);
     }
 
-    /** A report may arrive twice and late: here at the worst moment, when its partition is to move again. */
+    /**
+     * Resends old reports at the worst moment, when their partitions are being reassigned again. Real reports can also
+     * arrive late or twice.
+     */
     private void repeatOldReports() {
         List<MetadataCommand.PartitionReassigned> overtaken = reportedMoves.stream()
                 .filter(done -> metadata.topic(done.topic())

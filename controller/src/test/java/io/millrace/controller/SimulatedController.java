@@ -19,8 +19,8 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * What the actor {@link Controller} does around the real decisions, in virtual time: it claims, rules until it hears that another one does, and
- * proposes one command after the other. Ends with its broker, or before.
+ * A model of the {@link Controller} actor on virtual time, around the real decision logic. It claims an epoch, stays
+ * active until it learns of a newer one, and proposes one command at a time. It stops with its broker at the latest.
  */
 final class SimulatedController {
 
@@ -32,8 +32,8 @@ final class SimulatedController {
 
     private enum Phase {
         CLAIMING,
-        RULING,
-        DEPOSED
+        ACTIVE,
+        FENCED
     }
 
     private final SimulatedBroker broker;
@@ -50,11 +50,11 @@ final class SimulatedController {
 
     private Phase phase = Phase.CLAIMING;
     private long epoch;
-    /** The latest that is known of, its own or not. */
+    /** The latest known epoch, which may belong to another controller. */
     private long currentEpoch;
 
     private long decidedIndex;
-    /** Its outcome is open; 0 if nothing's is. */
+    /** The number of the pending proposal, or 0 if there is none. */
     private long proposal;
 
     private long proposedMillis;
@@ -62,7 +62,7 @@ final class SimulatedController {
     private long lookedMillis;
     private long cycleMillis;
 
-    /** @param life tells it from others on that broker */
+    /** @param incarnation distinguishes it from other controllers on the same broker */
     SimulatedController(SimulatedBroker broker, long life, int quorumSize) {
         this.settings = ControllerSettings.DEFAULT.withMoves(
                 new ControllerSettings.Moves(Duration.ofMillis(500), 3, Duration.ofSeconds(8), false, quorumSize));
@@ -72,9 +72,9 @@ final class SimulatedController {
         this.name = "controller " + broker.id() + "." + life;
     }
 
-    /** Somebody asks it for something; who is refused asks again, or not. */
+    /** Queues a request, or drops it if the controller is deposed or its queue is full. */
     void ask(ControllerCommand.Request request) {
-        if (phase != Phase.DEPOSED && waiting.size() < WAITING_MAX) {
+        if (phase != Phase.FENCED && waiting.size() < WAITING_MAX) {
             waiting.add(request);
         }
     }
@@ -87,17 +87,17 @@ final class SimulatedController {
         ClusterMetadata metadata = broker.metadata();
         long now = broker.nowMillis();
         if (proposal != 0 && now - proposedMillis >= ANSWER_MILLIS_MAX) {
-            proposal = 0; // nobody will tell; the metadata does
+            proposal = 0; // timed out; the metadata will show the outcome
         }
-        if (phase == Phase.DEPOSED && now - deposedMillis >= DEPOSED_MILLIS) {
+        if (phase == Phase.FENCED && now - deposedMillis >= DEPOSED_MILLIS) {
             phase = Phase.CLAIMING;
         }
         if (phase == Phase.CLAIMING && proposal == 0) {
             currentEpoch = Math.max(currentEpoch, metadata.controllerEpoch());
             propose(new MetadataCommand.ClaimController(currentEpoch, broker.id(), "c"));
-        } else if (phase == Phase.RULING && metadata.controllerEpoch() > epoch) {
+        } else if (phase == Phase.ACTIVE && metadata.controllerEpoch() > epoch) {
             depose();
-        } else if (phase == Phase.RULING) {
+        } else if (phase == Phase.ACTIVE) {
             rule(metadata, now);
         }
     }
@@ -159,19 +159,19 @@ final class SimulatedController {
         proposal = broker.propose(this, command);
     }
 
-    /** A command of its own was applied where the metadata's leader is. */
+    /** Handles the outcome of one of its commands, as applied on the metadata leader. */
     void answered(long number, CommandHistory.Outcome outcome) {
         if (number != proposal) {
-            return; // too late
+            return; // the proposal has already timed out
         }
         proposal = 0;
         if (outcome.result() instanceof MetadataResult.Claimed claimed) {
-            phase = Phase.RULING;
+            phase = Phase.ACTIVE;
             epoch = claimed.epoch();
             absent.forget();
         } else if (outcome.result() instanceof MetadataResult.StaleController stale) {
             currentEpoch = stale.currentEpoch();
-            if (phase == Phase.RULING) {
+            if (phase == Phase.ACTIVE) {
                 depose();
             }
         }
@@ -179,7 +179,7 @@ final class SimulatedController {
     }
 
     private void depose() {
-        phase = Phase.DEPOSED;
+        phase = Phase.FENCED;
         deposedMillis = broker.nowMillis();
         waiting.clear();
         proposal = 0;

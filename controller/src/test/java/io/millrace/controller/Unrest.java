@@ -10,11 +10,11 @@ import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** What is not as it shall be once nothing fails and nobody wants anything any more. */
+/** Finds the differences from the expected final state, once faults and requests have stopped. */
 final class Unrest {
-    /** Where partitions are by the logs of their groups. */
+    /** The replica placement according to the Raft groups' own logs. */
     interface Groups {
-        /** The brokers that hold it; none if that is just changing. */
+        /** Returns the brokers that host the partition, or none while its membership is changing. */
         Set<Integer> brokersOf(TopicMetadata topic, int partition);
     }
 
@@ -29,13 +29,13 @@ final class Unrest {
                 String name = topic.name() + "-" + partition;
                 Set<Integer> brokers = groups.brokersOf(topic, partition);
                 if (topic.target(partition).isPresent()) {
-                    all.add(name + " is on its way: " + topic.reassignment(partition));
+                    all.add(name + " is being reassigned: " + topic.reassignment(partition));
                 } else if (!brokers.equals(Set.copyOf(topic.replicas(partition)))) {
-                    all.add(name + " is on " + topic.replicas(partition) + ", and its group is not: " + brokers);
+                    all.add(name + " is assigned to " + topic.replicas(partition) + ", but its group is on " + brokers);
                 } else if (!stuck.contains(name)
                         && topic.replicas(partition).stream()
                                 .anyMatch(broker -> metadata.stateOf(broker) == BrokerState.DRAINING)) {
-                    all.add(name + " is on a broker that is drained: " + topic.replicas(partition));
+                    all.add(name + " is on a draining broker: " + topic.replicas(partition));
                 }
             }
         }

@@ -2,13 +2,13 @@ package io.millrace.protocol;
 
 import java.util.Locale;
 
-/** Numbers of bytes for people, in the units in which settings are written. */
+/** Formats byte counts for display, using the same units as the configuration. */
 public final class ByteSize {
     private static final String[] UNITS = {"bytes", "KiB", "MiB", "GiB", "TiB"};
 
     private ByteSize() {}
 
-    /** For example {@code 75.5 GiB}, {@code 512 MiB}, {@code 17 bytes}. */
+    /** Formats a size, for example {@code 75.5 GiB}, {@code 512 MiB} or {@code 17 bytes}. */
     public static String text(long bytes) {
         int unit = 0;
         double number = bytes;

@@ -6,11 +6,10 @@ import java.util.Arrays;
 import java.util.Objects;
 
 /**
- * An immutable sequence of bytes: a range of an array that nobody writes to any more.
+ * An immutable sequence of bytes, backed by a range of an array.
  *
- * <p>Wrapping and slicing copy nothing, so a small slice keeps its whole array in memory; {@link #toByteArray()} cuts it
- * loose. Two are equal if their contents are. Immutability is a promise of whoever wraps: the array must not change once it
- * is inside.
+ * <p>Wrapping and slicing do not copy, so a small slice keeps the whole array in memory. Use {@link #toByteArray()} to
+ * get an independent copy. Equality is by content. The caller must not modify an array after wrapping it.
  */
 public final class Bytes {
     public static final Bytes EMPTY = new Bytes(new byte[0], 0, 0);
@@ -42,7 +41,10 @@ public final class Bytes {
         return new Bytes(array, offset, size);
     }
 
-    /** What remains in the buffer, whose position stays. Copies only what has no accessible array (direct, read-only). */
+    /**
+     * Wraps the remaining bytes of the buffer without changing its position. Copies only if the buffer has no
+     * accessible array (a direct or read-only buffer).
+     */
     public static Bytes wrap(ByteBuffer buffer) {
         if (buffer.hasArray()) {
             return new Bytes(buffer.array(), buffer.arrayOffset() + buffer.position(), buffer.remaining());
@@ -52,7 +54,7 @@ public final class Bytes {
         return wrap(copy);
     }
 
-    /** The text in UTF-8; an unpaired surrogate becomes {@code ?}, as {@link String#getBytes} does. */
+    /** Encodes the text as UTF-8. An unpaired surrogate becomes {@code ?}, as in {@link String#getBytes}. */
     public static Bytes utf8(String text) {
         return wrap(text.getBytes(StandardCharsets.UTF_8));
     }
@@ -66,7 +68,7 @@ public final class Bytes {
     }
 
     /**
-     * The byte at this index.
+     * Returns the byte at the given index.
      *
      * @throws IndexOutOfBoundsException unless {@code 0 <= index < size()}
      */
@@ -75,7 +77,7 @@ public final class Bytes {
     }
 
     /**
-     * The bytes {@code [from, to)}, without copying.
+     * Returns the range {@code [from, to)} without copying.
      *
      * @throws IndexOutOfBoundsException unless {@code 0 <= from <= to <= size()}
      */
@@ -84,39 +86,39 @@ public final class Bytes {
         return from == 0 && to == size ? this : new Bytes(array, offset + from, to - from);
     }
 
-    /** A read-only view whose position 0 is the first byte. */
+    /** Returns a read-only view with the first byte at position 0. */
     public ByteBuffer asByteBuffer() {
         return ByteBuffer.wrap(array, offset, size).slice().asReadOnlyBuffer();
     }
 
     /**
-     * Copies all of it to {@code target[at, at + size())}.
+     * Copies all bytes to {@code target[at, at + size())}.
      *
-     * @throws IndexOutOfBoundsException if it does not fit there
+     * @throws IndexOutOfBoundsException if the target is too small
      */
     public void copyTo(byte[] target, int at) {
         System.arraycopy(array, offset, target, at, size);
     }
 
-    /** A copy, which the caller may change. */
+    /** Returns a copy that the caller may modify. */
     public byte[] toByteArray() {
         return Arrays.copyOfRange(array, offset, offset + size);
     }
 
-    /** The text that these bytes are in UTF-8; what is not UTF-8 becomes U+FFFD. */
+    /** Decodes the bytes as UTF-8. Malformed input is replaced with U+FFFD. */
     public String toUtf8() {
         return new String(array, offset, size, StandardCharsets.UTF_8);
     }
 
     /**
-     * The array behind it, for code that must hand these bytes on without copying (checksums, I/O, gRPC). Only the
-     * {@code size()} bytes from {@link #unsafeOffset()} belong here, and none may be written to.
+     * Returns the backing array, for zero-copy uses such as checksums, I/O and gRPC. Only the {@code size()} bytes
+     * starting at {@link #unsafeOffset()} belong to this instance. The caller must not modify the array.
      */
     public byte[] unsafeArray() {
         return array;
     }
 
-    /** Where the first byte is in {@link #unsafeArray()}. */
+    /** Returns the index of the first byte in {@link #unsafeArray()}. */
     public int unsafeOffset() {
         return offset;
     }
@@ -136,7 +138,7 @@ public final class Bytes {
         return hash;
     }
 
-    /** The size and the first few bytes in hexadecimal: for a log line, not for reading it back. */
+    /** Returns the size and the first few bytes in hexadecimal, for logging. */
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder().append(size).append(" bytes");

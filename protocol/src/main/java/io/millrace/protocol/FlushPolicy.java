@@ -1,20 +1,23 @@
 package io.millrace.protocol;
 
 /**
- * When the records of a topic are forced to disk, and with that, what it means that they are acknowledged.
+ * Defines when the records of a topic are flushed to disk, and therefore how durable an acknowledged record is.
  *
- * <p>It is about records alone. Whatever Raft goes by is on disk before it counts, always: terms and votes, configurations, each leader's
- * first entry, cuts, snapshots. See decision 013.
+ * <p>The policy applies to records only. Raft's own state is always flushed before it takes effect: terms and votes,
+ * configurations, each leader's first entry, log truncations and snapshots. See decision 013.
  *
- * @param intervalMillis how long records may wait to be forced; 0 where that is not a matter of time
+ * @param intervalMillis the maximum time that records stay unflushed; 0 unless the policy is {@code INTERVAL}
  */
 public record FlushPolicy(When when, long intervalMillis) {
     public enum When {
-        /** Records count once they are on disk: a majority has them there when they are acknowledged. */
+        /** Records are acknowledged after a majority of the replicas has flushed them to disk. */
         COMMIT,
-        /** Records count once the operating system has them; they are forced after a while. */
+        /** Records are acknowledged once they are in the page cache, and are flushed periodically. */
         INTERVAL,
-        /** Records count once the operating system has them; they are forced when their segment is full or closed. */
+        /**
+         * Records are acknowledged once they are in the page cache, and are flushed when their segment is rolled or
+         * closed.
+         */
         OS
     }
 
@@ -23,7 +26,7 @@ public record FlushPolicy(When when, long intervalMillis) {
 
     public FlushPolicy {
         if (intervalMillis < 0 || (when == When.INTERVAL) != (intervalMillis > 0)) {
-            throw new IllegalArgumentException(when + " with an interval of " + intervalMillis + " ms");
+            throw new IllegalArgumentException("invalid interval for flush policy " + when + ": " + intervalMillis + " ms");
         }
     }
 

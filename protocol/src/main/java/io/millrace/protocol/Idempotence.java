@@ -1,10 +1,10 @@
 package io.millrace.protocol;
 
-/** What partitions and idempotent producers have to agree on (KIP-98; docs/decisions/009). */
+/** Constants that brokers and idempotent producers must agree on (KIP-98, decision 009). */
 public final class Idempotence {
     /**
-     * A partition remembers so many batches of each producer, the latest. So many may be on their way at once: whichever of them is
-     * sent again is answered with the offset that it has already.
+     * The number of most recent batches that a partition retains per producer. This is also the limit on in-flight
+     * batches: a retry of any of them is recognized, and the response contains its original offset.
      */
     public static final int REMEMBERED_BATCHES = 16;
 

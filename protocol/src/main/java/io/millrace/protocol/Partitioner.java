@@ -5,8 +5,8 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 
 /**
- * Which partition a key belongs to, as Kafka's default partitioner decides it: a topic fed by clients of both kinds keeps
- * each key in one place.
+ * Maps a key to a partition in the same way as Kafka's default partitioner, so Millrace and Kafka clients send a given
+ * key to the same partition.
  *
  * <p>The hash is 32-bit MurmurHash2 with Kafka's seed ({@code org.apache.kafka.common.utils.Utils#murmur2}).
  */
@@ -19,16 +19,16 @@ public final class Partitioner {
     private Partitioner() {}
 
     /**
-     * The partition of this key in a topic of so many. It changes when the number of partitions does.
+     * Returns the partition for the key. The result changes when the partition count changes.
      *
-     * @return 0 to {@code partitions - 1}
-     * @throws IllegalArgumentException if there is no partition to choose
+     * @return a value from 0 to {@code partitions - 1}
+     * @throws IllegalArgumentException if {@code partitions} is not positive
      */
     public static int forKey(Bytes key, int partitions) {
         if (partitions <= 0) {
-            throw new IllegalArgumentException("a topic has at least one partition, not " + partitions);
+            throw new IllegalArgumentException("partition count must be positive, but is " + partitions);
         }
-        // Kafka's toPositive: drops the sign bit. Math.abs would give another partition, and has no answer for
+        // Clear the sign bit, like Kafka's toPositive. Math.abs would pick a different partition and is negative for
         // MIN_VALUE.
         return (murmur2(key) & Integer.MAX_VALUE) % partitions;
     }

@@ -3,44 +3,49 @@ package io.millrace.protocol;
 import java.util.Optional;
 
 /**
- * The rules for a topic's name, which are Kafka's ({@code org.apache.kafka.common.internals.Topic}): a name is a directory
- * on disk, a part of URLs and of metric names.
+ * Validation of topic names. The rules are the same as Kafka's ({@code org.apache.kafka.common.internals.Topic}),
+ * because names are used in directory names, URLs and metric names.
  */
 public final class TopicName {
     public static final int LENGTH_MAX = 249;
 
-    /** Of new ones: names of files are made of them and of numbers, and have 255 at most. */
+    /**
+     * The length limit for new topics. File names consist of the topic name plus numbers and are limited to 255
+     * characters.
+     */
     public static final int NEW_LENGTH_MAX = 180;
 
-    /** Names that begin so belong to the system, which keeps its own state in topics. */
+    /** The prefix reserved for internal topics. */
     public static final String INTERNAL_PREFIX = "__";
 
-    /** Where brokers keep what they know of consumer groups. */
+    /** The internal topic that stores consumer group state. */
     public static final String GROUPS = "__groups";
 
     private TopicName() {}
 
-    /** What is wrong with the name, as a sentence for the user; empty if nothing is. Internal names are valid. */
+    /**
+     * Validates the name and returns an error message for the user, or empty if the name is valid. Internal names are
+     * valid.
+     */
     public static Optional<String> problemWith(String name) {
         if (name.isEmpty()) {
             return Optional.of("a topic name must not be empty");
         }
         if (name.length() > LENGTH_MAX) {
-            return Optional.of("a topic name has at most " + LENGTH_MAX + " characters, this one has " + name.length());
+            return Optional.of("a topic name must have at most " + LENGTH_MAX + " characters, but has " + name.length());
         }
         if (name.equals(".") || name.equals("..")) {
             return Optional.of("a topic must not be named '.' or '..'");
         }
         for (int i = 0; i < name.length(); i++) {
             if (!isAllowed(name.charAt(i))) {
-                return Optional.of("a topic name consists of ASCII letters, digits, '.', '_' and '-', not "
-                        + shown(name.codePointAt(i)) + " at index " + i);
+                return Optional.of("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has " + shown(name.codePointAt(i)) + " at index " + i);
             }
         }
         return Optional.empty();
     }
 
-    /** As {@link #problemWith}, for a topic that a user asks to create: internal names are refused too. */
+    /** Like {@link #problemWith}, but also rejects internal names. Used when a user creates a topic. */
     public static Optional<String> problemWithCreating(String name) {
         Optional<String> problem = problemWith(name);
         if (problem.isEmpty() && isInternal(name)) {
@@ -53,7 +58,10 @@ public final class TopicName {
         return name.startsWith(INTERNAL_PREFIX);
     }
 
-    /** The code and not the character unless that is harmless: this goes to terminals and logs. */
+    /**
+     * Formats a character so that it is safe for terminals and logs: printable ASCII as is, anything else as a code
+     * point.
+     */
     private static String shown(int codePoint) {
         return codePoint >= ' ' && codePoint <= '~'
                 ? "'" + Character.toString(codePoint) + "'"

@@ -16,7 +16,7 @@ class ByteSizeTest {
         "214748364800, 200 GiB",
         "9223372036854775807, 8388608 TiB"
     })
-    void aSizeIsToldInTheUnitsOfSettings(long bytes, String text) {
+    void formatsSizesInConfigurationUnits(long bytes, String text) {
         assertThat(ByteSize.text(bytes)).isEqualTo(text);
     }
 }

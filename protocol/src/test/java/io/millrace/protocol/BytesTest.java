@@ -15,7 +15,7 @@ class BytesTest {
     private static final byte[] ARRAY = {0, 1, 2, 3, 4, 5};
 
     @Property(tries = 200)
-    void aSliceIsTheSameAsACopyOfTheRange(@ForAll @Size(max = 40) byte[] array, @ForAll int a, @ForAll int b) {
+    void sliceEqualsCopyOfRange(@ForAll @Size(max = 40) byte[] array, @ForAll int a, @ForAll int b) {
         int from = Math.floorMod(a, array.length + 1);
         int to = from + Math.floorMod(b, array.length - from + 1);
         byte[] copy = Arrays.copyOfRange(array, from, to);
@@ -38,7 +38,7 @@ class BytesTest {
     }
 
     @Test
-    void nothingOutsideOfTheRangeCanBeReached() {
+    void rejectsAccessOutsideRange() {
         Bytes slice = Bytes.wrap(ARRAY, 2, 2);
         assertThatThrownBy(() -> slice.byteAt(2)).isInstanceOf(IndexOutOfBoundsException.class);
         assertThatThrownBy(() -> slice.byteAt(-1)).isInstanceOf(IndexOutOfBoundsException.class);
@@ -51,7 +51,7 @@ class BytesTest {
     }
 
     @Test
-    void aBufferOfAnyKindIsWrappedFromItsPositionOn() {
+    void wrapsAnyBufferFromItsPosition() {
         ByteBuffer heap = ByteBuffer.wrap(ARRAY, 1, 4).slice().position(1);
         ByteBuffer direct = ByteBuffer.allocateDirect(3).put(ARRAY, 2, 3).flip();
         for (ByteBuffer buffer : new ByteBuffer[] {heap, heap.asReadOnlyBuffer(), direct}) {
@@ -63,14 +63,14 @@ class BytesTest {
     }
 
     @Test
-    void textGoesInAndOutAsUtf8() {
+    void encodesAndDecodesUtf8() {
         assertThat(Bytes.utf8("mühle €\uD83D\uDE00").toUtf8()).isEqualTo("mühle €\uD83D\uDE00");
         assertThat(Bytes.utf8("ü").toByteArray()).isEqualTo("ü".getBytes(StandardCharsets.UTF_8));
         assertThat(Bytes.wrap(new byte[] {(byte) 0xff, 'a'}).toUtf8()).isEqualTo("\ufffda");
     }
 
     @Test
-    void copiesToAPlaceThatHasRoom() {
+    void copyToRequiresLargeEnoughTarget() {
         byte[] target = new byte[4];
         Bytes.wrap(ARRAY, 4, 2).copyTo(target, 1);
         assertThat(target).containsExactly(0, 4, 5, 0);
@@ -78,7 +78,7 @@ class BytesTest {
     }
 
     @Test
-    void showsItsSizeAndOnlyItsFirstBytes() {
+    void toStringShowsSizeAndFirstBytes() {
         assertThat(Bytes.EMPTY).hasToString("0 bytes");
         assertThat(Bytes.wrap(new byte[] {1, (byte) 0xab})).hasToString("2 bytes 01ab");
         assertThat(Bytes.wrap(new byte[1000])).hasToString("1000 bytes 00000000000000000000000000000000…");

@@ -18,34 +18,34 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class IdentifiersTest {
     @Property(tries = 500)
-    void aTopicNameIsValidIfKafkaSaysSo(
+    void topicNameValidationMatchesKafka(
             @ForAll @StringLength(max = 4) @Chars({'a', 'Z', '9', '.', '_', '-', ' ', '/', 'ä'}) String name) {
         assertThat(TopicName.problemWith(name).isEmpty()).isEqualTo(kafkaAccepts(name));
     }
 
     @Test
-    void aTopicNameHasAtMost249Characters() {
+    void topicNameHasAtMost249Characters() {
         assertThat(TopicName.problemWith("x".repeat(249))).isEmpty();
         assertThat(TopicName.problemWith("x".repeat(250)))
-                .contains("a topic name has at most 249 characters, this one has 250");
+                .contains("a topic name must have at most 249 characters, but has 250");
         assertThat(kafkaAccepts("x".repeat(249))).isTrue();
         assertThat(kafkaAccepts("x".repeat(250))).isFalse();
     }
 
     @Test
-    void theProblemWithATopicNameIsSaidPrecisely() {
+    void invalidTopicNameHasSpecificErrorMessage() {
         assertThat(TopicName.problemWith("")).contains("a topic name must not be empty");
         assertThat(TopicName.problemWith("..")).contains("a topic must not be named '.' or '..'");
         assertThat(TopicName.problemWith("a/b"))
-                .contains("a topic name consists of ASCII letters, digits, '.', '_' and '-', not '/' at index 1");
+                .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has '/' at index 1");
         assertThat(TopicName.problemWith("a\u001bb"))
-                .contains("a topic name consists of ASCII letters, digits, '.', '_' and '-', not U+001B at index 1");
+                .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has U+001B at index 1");
         assertThat(TopicName.problemWith("\uD83D\uDE00"))
-                .contains("a topic name consists of ASCII letters, digits, '.', '_' and '-', not U+1F600 at index 0");
+                .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has U+1F600 at index 0");
     }
 
     @Test
-    void onlyTheSystemCreatesInternalTopics() {
+    void usersCannotCreateInternalTopics() {
         assertThat(TopicName.problemWith("__metadata")).isEmpty();
         assertThat(TopicName.isInternal("__metadata")).isTrue();
         assertThat(TopicName.problemWithCreating("__metadata"))
@@ -55,7 +55,7 @@ class IdentifiersTest {
     }
 
     @Property(tries = 300)
-    void aTopicPartitionIsReadBackFromItsText(
+    void topicPartitionRoundTripsThroughText(
             @ForAll @AlphaChars @NumericChars @Chars({'.', '_', '-'}) @StringLength(min = 3, max = 20) String topic,
             @ForAll @IntRange(min = 0) int partition) {
         TopicPartition written = new TopicPartition(topic.replace("...", "abc"), partition);
@@ -78,7 +78,7 @@ class IdentifiersTest {
                 "a b-0",
                 "..-0"
             })
-    void whatIsNotATopicPartitionIsNotReadAsOne(String text) {
+    void parseRejectsMalformedTopicPartition(String text) {
         assertThatIllegalArgumentException().isThrownBy(() -> TopicPartition.parse(text));
     }
 

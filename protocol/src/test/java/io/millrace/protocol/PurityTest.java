@@ -7,11 +7,14 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** The format and the identifiers go into every user's application: they bring nothing along. */
+/**
+ * Checks that the record format and the identifiers add no unexpected dependencies, because every client application
+ * includes them.
+ */
 @AnalyzeClasses(packages = "io.millrace.protocol", importOptions = ImportOption.DoNotIncludeTests.class)
 class PurityTest {
     @ArchTest
-    static final ArchRule identifiersAndRecordsDependOnNothingButTheJdkAndTheirCodecs = classes()
+    static final ArchRule identifiersAndRecordsDependOnlyOnJdkAndCodecs = classes()
             .that()
             .resideInAnyPackage("io.millrace.protocol", "io.millrace.protocol.record")
             .should()

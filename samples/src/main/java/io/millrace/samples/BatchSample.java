@@ -10,7 +10,7 @@ import io.millrace.protocol.Bytes;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A batch of a thousand records, one of which is too large, sent in both batch modes. */
+/** A sample that sends 1,000 records, one of which is too large, in both batch modes. */
 public final class BatchSample {
     private static final String TOPIC = "sample-batch";
     private static final int RECORDS = 1_000;

@@ -7,7 +7,7 @@ import io.millrace.protocol.Bytes;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Sends without waiting, and hears of each record's outcome in a callback. */
+/** A sample that sends records asynchronously and receives each result in a callback. */
 public final class CallbackSample {
     private static final String TOPIC = "sample-callback";
     private static final int RECORDS = 10_000;
@@ -26,20 +26,20 @@ public final class CallbackSample {
         try (Producer producer = client.newProducer()) {
             for (int i = 0; i < RECORDS; i++) {
                 Bytes value = Bytes.utf8("measurement " + i);
-                // On one of the client's threads: count, log, hand over; never wait there.
+                // The callback runs on one of the client's threads. Keep it short and never block in it.
                 producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("sensor-" + i % 100), value), (position, failure) -> {
                     if (failure == null) {
                         written.incrementAndGet();
                         bytes.addAndGet(value.size());
                     } else {
                         failed.incrementAndGet();
-                        System.err.println("not written: " + failure.getMessage());
+                        System.err.println("send failed: " + failure.getMessage());
                     }
                 });
             }
-            producer.flush(); // waits for all of them; closing the producer does as well
+            producer.flush(); // waits for all records, as closing the producer also does
         }
         System.out.println(written + " records, " + bytes + " bytes acknowledged; " + failed + " failed");
-        Sample.require(written.get() == RECORDS, "all are acknowledged");
+        Sample.require(written.get() == RECORDS, "all records are acknowledged");
     }
 }

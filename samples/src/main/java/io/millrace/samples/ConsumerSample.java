@@ -10,7 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Reads all partitions of a topic from where this run begins: assign, seek, poll, position and lag. */
+/** A sample that reads the new records of all partitions without a group, using assign, seek, poll and lag. */
 public final class ConsumerSample {
     private static final String TOPIC = "sample-consumer";
     private static final int RECORDS = 1_000;
@@ -44,8 +44,8 @@ public final class ConsumerSample {
             long lag = partitions.stream()
                     .mapToLong(p -> consumer.lag(p).orElse(0))
                     .sum();
-            System.out.println(read + " records read, " + lag + " are left");
-            Sample.require(lag == 0, "nothing is left");
+            System.out.println(read + " records read, lag " + lag);
+            Sample.require(lag == 0, "the lag is 0");
         }
     }
 }

@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 
-/** Changes what a running consumer reads: another topic by name, then all topics that match a pattern, one created later among them. */
+/**
+ * A sample that changes the subscription of a running consumer. It first adds a topic by name, and then subscribes to a
+ * pattern that also matches a topic created later.
+ */
 public final class DynamicSubscribeSample {
     private static final String EU = "sample-dynamic-eu";
     private static final String US = "sample-dynamic-us";
@@ -30,7 +33,7 @@ public final class DynamicSubscribeSample {
         try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("sample-dynamic"))) {
             consumer.subscribe(Set.of(EU));
             awaitRecord(client, consumer, EU);
-            consumer.subscribe(Set.of(EU, US)); // no restart, and eu does not pause
+            consumer.subscribe(Set.of(EU, US)); // needs no restart, and the EU topic does not pause
             awaitRecord(client, consumer, US);
             consumer.subscribe(Pattern.compile("sample-dynamic-.*"));
             Sample.createTopic(client, later, 1);
@@ -47,6 +50,6 @@ public final class DynamicSubscribeSample {
         while (records.stream().noneMatch(record -> record.topic().equals(topic))) {
             records.addAll(consumer.poll(Duration.ofSeconds(1)));
         }
-        System.out.println("a record of " + topic + "; reading " + consumer.assignment());
+        System.out.println("received a record from " + topic + "; assignment: " + consumer.assignment());
     }
 }

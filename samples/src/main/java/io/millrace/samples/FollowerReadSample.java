@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.stream.IntStream;
 
 /**
- * Reads replicas that do not lead, so that the leaders are left to the writers. Such a replica shows committed records only, some
- * milliseconds later than its leader. With one broker there is but the leader, and it is read.
+ * A sample that reads from followers to take load off the leaders. A follower returns only committed records, a few
+ * milliseconds after the leader. On a single broker, the consumer reads from the leader.
  */
 public final class FollowerReadSample {
     private static final String TOPIC = "sample-follower-read";
@@ -37,8 +37,8 @@ public final class FollowerReadSample {
             while (read < RECORDS) {
                 read += consumer.poll(Duration.ofSeconds(1)).size();
             }
-            System.out.println(read + " records read from any replica");
-            Sample.require(read == RECORDS, "each is read once");
+            System.out.println(read + " records read with follower reads enabled");
+            Sample.require(read == RECORDS, "each record is read once");
         }
     }
 }

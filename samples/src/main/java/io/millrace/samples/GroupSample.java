@@ -11,7 +11,10 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.stream.IntStream;
 
-/** Two members of one group share the partitions of a topic; when one leaves, the other gets all of them. Commits happen by themselves. */
+/**
+ * A sample in which two members of a group share the partitions of a topic. When one leaves, the other takes over all
+ * partitions. Offsets are committed automatically.
+ */
 public final class GroupSample {
     private static final String TOPIC = "sample-group";
     private static final int RECORDS = 1_000;
@@ -29,12 +32,12 @@ public final class GroupSample {
             first.subscribe(Set.of(TOPIC), says("first"));
             try (Consumer second = client.newConsumer(settings)) {
                 second.subscribe(Set.of(TOPIC), says("second"));
-                int earlier = 0; // of a run that was interrupted: what is polled is to be handled, always
+                int earlier = 0; // records left by an interrupted run; always handle what poll returns
                 while (first.assignment().size() != 2 || second.assignment().size() != 2) {
                     earlier += first.poll(Duration.ofMillis(10)).size();
                     earlier += second.poll(Duration.ofMillis(10)).size();
                 }
-                System.out.println("handled " + earlier + " that were there before");
+                System.out.println("handled " + earlier + " records from an earlier run");
                 Sample.write(
                         client,
                         IntStream.range(0, RECORDS)
@@ -47,11 +50,11 @@ public final class GroupSample {
                     byFirst += first.poll(Duration.ofMillis(100)).size();
                     bySecond += second.poll(Duration.ofMillis(100)).size();
                 }
-                System.out.println("first handled " + byFirst + ", second " + bySecond);
-                Sample.require(byFirst > 0 && bySecond > 0, "both had something to do");
+                System.out.println("the first member handled " + byFirst + " records, the second " + bySecond);
+                Sample.require(byFirst > 0 && bySecond > 0, "both members handled records");
             }
             while (first.assignment().size() != 4) {
-                Sample.require(first.poll(Duration.ofMillis(10)).isEmpty(), "nothing is handled twice");
+                Sample.require(first.poll(Duration.ofMillis(10)).isEmpty(), "no record is handled twice");
             }
         }
     }
@@ -60,12 +63,12 @@ public final class GroupSample {
         return new RebalanceListener() {
             @Override
             public void onAssigned(Set<TopicPartition> partitions) {
-                System.out.println(name + " is given " + partitions);
+                System.out.println(name + " was assigned " + partitions);
             }
 
             @Override
             public void onRevoked(Set<TopicPartition> partitions) {
-                System.out.println(name + " lets go of " + partitions);
+                System.out.println(name + " released " + partitions);
             }
         };
     }

@@ -10,7 +10,9 @@ import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.Locale;
 
-/** Sends as fast as the cluster takes it: large batches, compressed, over several partitions, from one thread. */
+/**
+ * A sample that produces at maximum throughput from one thread, with large compressed batches and several partitions.
+ */
 public final class HighThroughputSample {
     private static final String TOPIC = "sample-throughput";
     private static final int RECORDS = 200_000;
@@ -24,9 +26,9 @@ public final class HighThroughputSample {
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 6);
         ProducerSettings settings = ProducerSettings.DEFAULT
-                .withLinger(Duration.ofMillis(5)) // a batch that is not full waits for company
+                .withLinger(Duration.ofMillis(5)) // lets a partial batch wait for more records
                 .withCompression(BatchCompression.LZ4)
-                .withBufferBytesMax(64 << 20); // a send waits when so much is not acknowledged
+                .withBufferBytesMax(64 << 20); // send blocks when this much is unacknowledged
         long begun = System.nanoTime();
         ProducerStats stats;
         try (Producer producer = client.newProducer(settings)) {
@@ -35,7 +37,7 @@ public final class HighThroughputSample {
                 producer.send(
                         ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), Bytes.utf8(value)), (position, failure) -> {
                             if (failure != null) {
-                                System.err.println("not written: " + failure.getMessage());
+                                System.err.println("send failed: " + failure.getMessage());
                             }
                         });
             }
@@ -45,10 +47,10 @@ public final class HighThroughputSample {
         double seconds = (System.nanoTime() - begun) / 1e9;
         System.out.printf(
                 Locale.ROOT,
-                "%,d records acknowledged in %.1f s: %,.0f a second, of a JVM that had to warm up first%n",
+                "%,d records acknowledged in %.1f s: %,.0f records/s, including JVM warm-up%n",
                 stats.recordsAcknowledged(),
                 seconds,
                 stats.recordsAcknowledged() / seconds);
-        Sample.require(stats.recordsAcknowledged() == RECORDS, "all are acknowledged");
+        Sample.require(stats.recordsAcknowledged() == RECORDS, "all records are acknowledged");
     }
 }

@@ -17,8 +17,9 @@ import io.millrace.protocol.v1.ProduceResponse;
 import java.util.List;
 
 /**
- * What an idempotent producer does when an answer is lost, step by step over the gRPC API. {@link io.millrace.client.producer.Producer}
- * does so by itself, unless told otherwise; this is for those who write a client in another language.
+ * What an idempotent producer does when an answer is lost, step by step over the gRPC API.
+ * {@link io.millrace.client.producer.Producer} does so by itself, unless told otherwise; this is for those who write a
+ * client in another language.
  */
 public final class IdempotentRetrySample {
     private static final String TOPIC = "sample-idempotent";
@@ -43,27 +44,28 @@ public final class IdempotentRetrySample {
 
     private static void retry(MessageServiceBlockingStub broker) {
         InitProducerResponse producer = broker.initProducer(InitProducerRequest.getDefaultInstance());
-        System.out.println("producer " + producer.getProducerId() + ", given to nobody else");
+        System.out.println("received the unique producer id " + producer.getProducerId());
 
         ProduceRequest first = request(producer, 0, "one", "two", "three");
         ProduceResponse written = broker.produce(first);
-        System.out.println("sequence 0 to 2 written at offset " + written.getBaseOffset());
+        System.out.println("sequences 0 to 2 written at offset " + written.getBaseOffset());
 
-        // Suppose that this answer never came. Was it written? Whoever does not know sends the same bytes again.
+        // Suppose that this response was lost. The client cannot know whether the batch was written, so it resends the
+        // same bytes.
         ProduceResponse again = broker.produce(first);
-        System.out.println("and sent again: offset " + again.getBaseOffset() + ", duplicate: " + again.getDuplicate());
-        Sample.require(again.getDuplicate(), "the cluster knows the batch");
-        Sample.require(again.getBaseOffset() == written.getBaseOffset(), "it was not written again");
+        System.out.println("resent: offset " + again.getBaseOffset() + ", duplicate: " + again.getDuplicate());
+        Sample.require(again.getDuplicate(), "the broker detects the duplicate");
+        Sample.require(again.getBaseOffset() == written.getBaseOffset(), "the batch is not written again");
 
         ProduceResponse next = broker.produce(request(producer, 3, "four"));
-        Sample.require(next.getBaseOffset() == written.getBaseOffset() + 3, "the next one comes right behind");
+        Sample.require(next.getBaseOffset() == written.getBaseOffset() + 3, "the next batch follows without a gap");
 
         try {
             broker.produce(request(producer, 9, "ten"));
-            throw new IllegalStateException("a gap was accepted");
+            throw new IllegalStateException("the broker accepted a sequence gap");
         } catch (StatusRuntimeException refused) {
             System.out.println(
-                    "a gap in the sequence is refused: " + refused.getStatus().getDescription());
+                    "a sequence gap is rejected: " + refused.getStatus().getDescription());
         }
     }
 
@@ -73,7 +75,7 @@ public final class IdempotentRetrySample {
         for (String value : values) {
             Sample.require(
                     batch.tryAppend(System.currentTimeMillis(), null, Bytes.utf8(value), List.of()),
-                    "it fits into the batch");
+                    "the record fits into the batch");
         }
         return ProduceRequest.newBuilder()
                 .setTopic(TOPIC)

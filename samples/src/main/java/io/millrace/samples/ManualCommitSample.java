@@ -18,7 +18,10 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
-/** The application says what is done: record by record, without waiting, and all at once. What was not committed comes again. */
+/**
+ * A sample of manual commits: per record, asynchronously, and for the whole poll. Uncommitted records are delivered
+ * again.
+ */
 public final class ManualCommitSample {
     private static final String TOPIC = "sample-manual-commit";
     private static final TopicPartition PARTITION = new TopicPartition(TOPIC, 0);
@@ -42,13 +45,13 @@ public final class ManualCommitSample {
         try (Consumer consumer = client.newConsumer(SETTINGS)) {
             List<ConsumerRecord> records = read(consumer, 10);
             for (ConsumerRecord record : records.subList(0, 4)) {
-                consumer.commitSync(record); // this one, and all before it
+                consumer.commitSync(record); // commits this record and all earlier ones
             }
             next = records.get(4).offset();
-        } // as if it had crashed with the fifth in its hands
+        } // simulates a crash while processing the fifth record
         try (Consumer consumer = client.newConsumer(SETTINGS)) {
             List<ConsumerRecord> records = read(consumer, 6);
-            Sample.require(records.get(0).offset() == next, "it goes on with the fifth");
+            Sample.require(records.get(0).offset() == next, "consumption resumes at the fifth record");
             CompletableFuture<Long> committed = new CompletableFuture<>();
             consumer.commitAsync((offsets, failure) -> {
                 if (failure == null) {
@@ -59,10 +62,10 @@ public final class ManualCommitSample {
                 }
             });
             System.out.println("committed: " + committed.join());
-            consumer.commitSync(); // the same, waiting; harmless
+            consumer.commitSync(); // the blocking variant; committing the same offsets again is harmless
             Sample.require(
                     consumer.committed(Set.of(PARTITION)).equals(Map.of(PARTITION, new OffsetAndMetadata(next + 6))),
-                    "everything is committed");
+                    "all records are committed");
 
             // Metadata is stored with the offset, for example to find the application's matching checkpoint.
             Map<TopicPartition, OffsetAndMetadata> checkpoint =

@@ -9,7 +9,7 @@ import io.millrace.protocol.Bytes;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** The four ways in which a record gets its partition. */
+/** A sample of the four ways to choose a record's partition. */
 public final class PartitionersSample {
     private static final String TOPIC = "sample-partitioners";
     private static final int PARTITIONS = 4;
@@ -24,23 +24,23 @@ public final class PartitionersSample {
         Sample.createTopic(client, TOPIC, PARTITIONS);
         try (Producer producer = client.newProducer()) {
             int explicit = producer.sendSync(record("anything").toPartition(3)).partition();
-            System.out.println("named by the record: " + explicit);
-            Sample.require(explicit == 3, "a record goes where it says");
+            System.out.println("explicit partition: " + explicit);
+            Sample.require(explicit == 3, "a record goes to its explicit partition");
 
-            // The same hash as Kafka's (murmur2), so that applications that move keep their order by key.
+            // The key hash is the same as Kafka's (murmur2), so keys keep their partitions after a migration.
             ProducerRecord keyed = ProducerRecord.of(TOPIC, Bytes.utf8("customer-7"), Bytes.utf8("order"));
             int first = producer.sendSync(keyed).partition();
             int second = producer.sendSync(keyed).partition();
-            System.out.println("by the hash of the key: " + first + ", and again " + second);
-            Sample.require(first == second, "one key, one partition, and so one order");
+            System.out.println("by key hash: " + first + ", and again " + second);
+            Sample.require(first == second, "records with the same key go to the same partition");
 
-            // Without a key: one partition until it got a batch's worth of bytes, then the next.
+            // Records without a key go to one partition until they fill a batch, and then to the next.
             Set<Integer> used = new TreeSet<>();
             for (int i = 0; i < PARTITIONS; i++) {
                 used.add(producer.sendSync(record("x".repeat(600_000))).partition());
             }
             System.out.println("without a key: " + used);
-            Sample.require(used.size() == PARTITIONS, "records without a key are spread");
+            Sample.require(used.size() == PARTITIONS, "records without a key are spread across all partitions");
         }
 
         ProducerHooks byLength = ProducerHooks.NONE.withChooser((record, partitions) -> {
@@ -49,8 +49,8 @@ public final class PartitionersSample {
         });
         try (Producer producer = client.newProducer(ProducerSettings.DEFAULT.withHooks(byLength))) {
             int chosen = producer.sendSync(record("12345")).partition();
-            System.out.println("by the application: " + chosen);
-            Sample.require(chosen == 5 % PARTITIONS, "the application's choice counts");
+            System.out.println("custom partitioner: " + chosen);
+            Sample.require(chosen == 5 % PARTITIONS, "the custom partitioner is used");
         }
     }
 

@@ -12,7 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Creates a topic, writes ten records and reads them back. */
+/** A sample that creates a topic, writes ten records and reads them back. */
 public final class QuickstartSample {
     private static final String TOPIC = "sample-quickstart";
     private static final int RECORDS = 10;
@@ -26,7 +26,7 @@ public final class QuickstartSample {
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 1);
 
-        // Sends return at once, and go out in batches; the positions come when the records are safe.
+        // send returns immediately and records are batched. Each future completes when its record is durable.
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
         try (Producer producer = client.newProducer()) {
             for (int i = 0; i < RECORDS; i++) {
@@ -37,7 +37,7 @@ public final class QuickstartSample {
         System.out.println("written: offsets " + first + " to "
                 + sent.get(RECORDS - 1).join().offset());
 
-        // A reader holds no position: each fetch says where, and its answer where to go on.
+        // A reader has no position. Each fetch specifies an offset, and the result contains the next one.
         PartitionReader reader = client.reader(TOPIC, 0);
         long next = first;
         while (next < first + RECORDS) {
@@ -47,7 +47,7 @@ public final class QuickstartSample {
                 String text = value == null ? "null" : value.toUtf8();
                 System.out.println(record.offset() + ": " + text);
                 long index = record.offset() - first;
-                Sample.require(index >= RECORDS || text.equals("value-" + index), "what is read is what was written");
+                Sample.require(index >= RECORDS || text.equals("value-" + index), "the records read match the records written");
             }
             next = fetched.nextOffset();
         }

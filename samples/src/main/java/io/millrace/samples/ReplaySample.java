@@ -12,7 +12,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 
-/** Reads again what happened since a point in time: the broker finds it by the log's indexes, without reading what is older. */
+/**
+ * A sample that replays records from a point in time. The broker finds the offset in the log's indexes without reading
+ * older records.
+ */
 public final class ReplaySample {
     private static final String TOPIC = "sample-replay";
 
@@ -37,7 +40,8 @@ public final class ReplaySample {
             consumer.assign(consumer.partitionsOf(TOPIC));
             consumer.seekToTimestamp(since.toEpochMilli());
             while (replayed.size() < 10) {
-                // Timestamps are the producers': what comes after the first may be older, here from an earlier run.
+                // Producers set the timestamps, so later records can have older ones. Here they come from an earlier
+                // run.
                 consumer.poll(Duration.ofSeconds(1)).stream()
                         .filter(record -> record.timestampMillis() >= since.toEpochMilli())
                         .filter(record ->
@@ -47,6 +51,6 @@ public final class ReplaySample {
         }
         System.out.println(replayed.size() + " records since " + since + ", the first at offset "
                 + replayed.get(0).offset());
-        Sample.require(replayed.get(0).timestampMillis() == since.toEpochMilli(), "it begins where it was told");
+        Sample.require(replayed.get(0).timestampMillis() == since.toEpochMilli(), "the replay starts at the requested time");
     }
 }

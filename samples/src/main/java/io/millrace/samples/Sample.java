@@ -15,7 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** What is the same in all samples. */
+/** Helpers shared by all samples. */
 final class Sample {
     private Sample() {}
 
@@ -26,12 +26,15 @@ final class Sample {
         }
     }
 
-    /** The brokers that the first argument names or, without one, {@code MILLRACE_BOOTSTRAP}, or the quickstart's first. */
+    /**
+     * Returns the bootstrap addresses: the first argument, else {@code MILLRACE_BOOTSTRAP}, else the first quickstart
+     * broker.
+     */
     static String bootstrap(String[] args) {
         return args.length > 0 ? args[0] : System.getenv().getOrDefault("MILLRACE_BOOTSTRAP", "localhost:9092");
     }
 
-    /** If it is there from an earlier run, its records stay, and new ones come after them. */
+    /** Creates the topic unless it exists. Records from earlier runs are kept. */
     static void createTopic(MillraceClient client, String name, int partitions) {
         try {
             client.admin().createTopic(name, partitions, Admin.REPLICATION_FACTOR_DEFAULT);
@@ -42,7 +45,7 @@ final class Sample {
         }
     }
 
-    /** The values from an offset to the end of a partition, as text. */
+    /** Returns the values from the given offset to the end of the partition, as text. */
     static List<String> read(MillraceClient client, String topic, int partition, long from) {
         PartitionReader reader = client.reader(topic, partition);
         long end = reader.offsets().join().latest();
@@ -59,12 +62,12 @@ final class Sample {
         return values;
     }
 
-    /** Writes these and waits until all are acknowledged. */
+    /** Sends the records and waits until all are acknowledged. */
     static void write(MillraceClient client, List<ProducerRecord> records) {
         try (Producer producer = client.newProducer()) {
             producer.sendBatch(records)
                     .join()
-                    .forEach(result -> require(result instanceof SendResult.Written, "all are written"));
+                    .forEach(result -> require(result instanceof SendResult.Written, "all records are written"));
         }
     }
 
@@ -72,10 +75,10 @@ final class Sample {
         return client.reader(topic, partition).offsets().join().latest();
     }
 
-    /** Ends the sample, with status 1. */
+    /** Throws if the condition is false, which ends the sample with exit status 1. */
     static void require(boolean isSo, String what) {
         if (!isSo) {
-            throw new IllegalStateException("this does not hold: " + what);
+            throw new IllegalStateException("check failed: " + what);
         }
     }
 }

@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.IntStream;
 
-/** Each group reads everything, at its own pace: here one for the bills and one for the parcels, of the same orders. */
+/** A sample in which two groups, billing and shipping, each read all orders at their own pace. */
 public final class SeveralGroupsSample {
     private static final String TOPIC = "sample-several-groups";
     private static final int RECORDS = 500;

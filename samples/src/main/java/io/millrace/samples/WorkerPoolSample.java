@@ -15,8 +15,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Handles the records of one partition on four threads, those of one customer in order. A worker that is slow holds back the
- * partitions that it has a full queue of; what is fetched ahead stays within bounds, and nothing is dropped.
+ * A sample that handles one partition on four threads while keeping each customer's records in order. A slow worker
+ * with a full queue applies back-pressure to its partitions, so prefetching stays bounded and no record is dropped.
  */
 public final class WorkerPoolSample {
     private static final String TOPIC = "sample-worker-pool";
@@ -54,11 +54,11 @@ public final class WorkerPoolSample {
                 Sample.require(order == (last == null ? 0 : last + 1), "a customer's orders are handled in order");
                 threads.put(Thread.currentThread().getName(), true);
                 if (handled.incrementAndGet() == CUSTOMERS * ORDERS_EACH) {
-                    consumer.wakeup(); // ends forEach, when all workers are done
+                    consumer.wakeup(); // forEach returns once all workers have finished
                 }
             });
         }
         System.out.println(handled + " orders of " + CUSTOMERS + " customers on " + threads.size() + " threads");
-        Sample.require(threads.size() > 1, "several threads had something to do");
+        Sample.require(threads.size() > 1, "several threads handled records");
     }
 }

@@ -1,4 +1,4 @@
-/** Runnable examples, each a main class that shows one idea. */
+/** Runnable examples. Each is a main class that demonstrates one feature. */
 @NullMarked
 package io.millrace.samples;
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Each of them ends with an exception if it finds something that is not as it should be. */
+/** Runs every sample. Each sample checks its own results and throws if they are wrong. */
 @Timeout(300)
 @ExtendWith(MillraceExtension.class)
 @Tag("slow")
@@ -30,10 +30,10 @@ class SamplesTest {
 
     @ParameterizedTest
     @MethodSource("samples")
-    void doesWhatItSays(String sample, EmbeddedCluster cluster) throws ReflectiveOperationException {
+    void sampleRunsSuccessfullyTwice(String sample, EmbeddedCluster cluster) throws ReflectiveOperationException {
         Method main = Class.forName("io.millrace.samples." + sample).getMethod("main", String[].class);
         Object arguments = new String[] {cluster.bootstrap()};
         main.invoke(null, arguments);
-        main.invoke(null, arguments); // on what the first run left
+        main.invoke(null, arguments); // the second run finds the data of the first
     }
 }

@@ -35,7 +35,8 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brokers 1 to n in this JVM, on free ports of loopback, with their data in a temporary directory that is deleted at the end.
+ * A cluster of real brokers that runs in the current JVM, for tests. The brokers have the ids 1 to n and listen on free
+ * loopback ports. Their data is in a temporary directory that is deleted on close.
  *
  * <pre>{@code
  * try (EmbeddedCluster cluster = EmbeddedCluster.start();
@@ -46,20 +47,20 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>They are the brokers that production runs, so a test sees real elections, real batching and real errors. A broker can be
- * stopped and started again; it keeps its data and its ports. Not thread-safe.
+ * <p>The brokers run the production code, so tests see real elections, batching and errors. A broker that is stopped
+ * and restarted keeps its data and its ports. Not thread-safe.
  */
 public final class EmbeddedCluster implements AutoCloseable {
     private static final int BROKERS_MAX = 5;
     private static final int PORTS_PER_BROKER = 5;
-    /** Of all brokers together: the application that is tested needs memory as well. */
+    /** The share of the heap for the caches of all brokers together. The application under test needs memory too. */
     private static final int CACHE_HEAP_PERCENT = 20;
-    /** Generous, since machines that run tests are busy. */
+    /** Generous, because test machines are often busy. */
     private static final Duration READY_WITHIN = Duration.ofMinutes(2);
 
     private static final int PORT_MIN = 10_240;
     private static final int PORT_MAX = 32_000;
-    /** To clusters that are not closed: another that starts meanwhile is not to find one free that is only not taken yet. */
+    /** The ports reserved by open clusters. Another cluster must not take a port that is reserved but not bound yet. */
     private static final Set<Integer> PORTS_GIVEN = ConcurrentHashMap.newKeySet();
 
     private final Path directory;
@@ -71,29 +72,43 @@ public final class EmbeddedCluster implements AutoCloseable {
         this.directory = directory;
     }
 
-    /** A cluster of one broker, ready to serve. */
+    /**
+     * Starts a cluster of one broker and waits until it is ready.
+     *
+     * @return the running cluster, which the caller must close
+     * @throws IllegalStateException if the broker fails to start or is not ready within 2 minutes
+     */
     public static EmbeddedCluster start() {
         return start(1);
     }
 
-    /** A cluster of so many brokers, all ready to serve. */
+    /**
+     * Starts a cluster with default settings and waits until all brokers are ready.
+     *
+     * @param brokers the number of brokers: 1, 3 or 5
+     * @return the running cluster, which the caller must close
+     * @throws IllegalArgumentException if the number of brokers is not 1, 3 or 5
+     * @throws IllegalStateException if a broker fails to start or is not ready within 2 minutes
+     */
     public static EmbeddedCluster start(int brokers) {
         return start(brokers, Map.of());
     }
 
     /**
-     * A cluster whose brokers have some settings that are not the defaults.
+     * Starts a cluster with custom broker settings and waits until all brokers are ready.
      *
-     * @param brokers 1, 3 or 5: all of them vote on the metadata
-     * @param overrides by key, for example {@code millrace.max-message-size} to {@code 64 KiB}; the keys are in the broker's
-     *     {@code reference.conf}. Who the brokers are, their ports and their directories are the cluster's to choose
-     * @throws IllegalArgumentException if there cannot be so many, or such a setting is overridden
-     * @throws io.millrace.broker.config.InvalidSettingsException if a setting is wrong
-     * @throws IllegalStateException if the cluster is not ready in time
+     * @param brokers the number of brokers: 1, 3 or 5. All of them are metadata voters
+     * @param overrides broker settings by key, for example {@code millrace.max-message-size} with the value {@code 64
+     *     KiB}. The broker's {@code reference.conf} lists the keys. Broker ids, seeds, voters, ports and data
+     *     directories cannot be overridden
+     * @return the running cluster, which the caller must close
+     * @throws IllegalArgumentException if the number of brokers is not 1, 3 or 5, or a reserved setting is overridden
+     * @throws io.millrace.broker.config.InvalidSettingsException if a setting is invalid
+     * @throws IllegalStateException if a broker fails to start or is not ready within 2 minutes
      */
     public static EmbeddedCluster start(int brokers, Map<String, String> overrides) {
         if (brokers < 1 || brokers > BROKERS_MAX || brokers % 2 == 0) {
-            throw new IllegalArgumentException("a cluster has 1, 3 or 5 embedded brokers, not " + brokers);
+            throw new IllegalArgumentException("brokers is " + brokers + ", but an embedded cluster must have 1, 3 or 5");
         }
         EmbeddedCluster cluster = new EmbeddedCluster(temporaryDirectory());
         try {
@@ -106,26 +121,41 @@ public final class EmbeddedCluster implements AutoCloseable {
         }
     }
 
-    /** Where clients find the cluster: {@code host:port,host:port…}. */
+    /**
+     * Returns the bootstrap addresses for clients.
+     *
+     * @return the client addresses of all brokers, as {@code host:port[,host:port...]}
+     */
     public String bootstrap() {
         return settings.values().stream()
                 .map(broker -> broker.frontDoor().address().toString())
                 .collect(Collectors.joining(","));
     }
 
-    /** A new client of this cluster, the caller's to close. */
+    /**
+     * Creates a client for this cluster.
+     *
+     * @return a new client with default settings, which the caller must close
+     */
     public MillraceClient client() {
         return MillraceClient.builder().bootstrap(bootstrap()).build();
     }
 
-    /** Where a broker answers over HTTP: {@code resolve("/api/v1/topics")}. */
+    /**
+     * Returns the base URI of a broker's HTTP API. For example, use {@code http(1).resolve("/api/v1/topics")}.
+     *
+     * @param brokerId the id of the broker, starting at 1
+     * @return the base URI
+     * @throws IllegalArgumentException if there is no such broker
+     */
     public URI http(int brokerId) {
         return URI.create("http://" + settingsOf(brokerId).http().advertised());
     }
 
     /**
-     * Stops a broker in an orderly way; its data stays. Does nothing if it does not run.
+     * Shuts a broker down gracefully and keeps its data. Does nothing if the broker is not running.
      *
+     * @param brokerId the id of the broker, starting at 1
      * @throws IllegalArgumentException if there is no such broker
      */
     public void stopBroker(int brokerId) {
@@ -137,9 +167,11 @@ public final class EmbeddedCluster implements AutoCloseable {
     }
 
     /**
-     * Starts a broker that was stopped, with its data. Returns when it can serve.
+     * Restarts a stopped broker with its previous data and ports, and waits until it is ready.
      *
-     * @throws IllegalArgumentException if there is no such broker, or it runs
+     * @param brokerId the id of the broker, starting at 1
+     * @throws IllegalArgumentException if there is no such broker, or it is already running
+     * @throws IllegalStateException if the broker fails to start or is not ready within 2 minutes
      */
     public void startBroker(int brokerId) {
         if (running.containsKey(brokerId)) {
@@ -152,7 +184,7 @@ public final class EmbeddedCluster implements AutoCloseable {
     /** Stops all brokers and deletes their data. */
     @Override
     public void close() {
-        // All at once: one that loses the others one by one would spend its last seconds on elections.
+        // Stop all brokers at once. Otherwise the last ones would spend seconds on pointless elections.
         CompletableFuture.allOf(running.values().stream()
                         .map(broker -> CompletableFuture.runAsync(broker::close))
                         .toArray(CompletableFuture[]::new))
@@ -174,23 +206,23 @@ public final class EmbeddedCluster implements AutoCloseable {
             Map<String, String> own = new HashMap<>();
             own.put("millrace.broker-id", Integer.toString(id));
             own.put("millrace.data-dir", directory.resolve("broker-" + id).toString());
-            own.put("millrace.cluster.seeds", brokers == 1 ? "" : seeds); // alone, it has nobody to look for
+            own.put("millrace.cluster.seeds", brokers == 1 ? "" : seeds); // a single broker needs no seeds
             own.put("millrace.cluster.metadata-voters", voters);
             own.put("millrace.http.port", Integer.toString(ports.get(first)));
             own.put("millrace.cluster.port", Integer.toString(ports.get(first + 1)));
             own.put("millrace.client.port", Integer.toString(ports.get(first + 2)));
-            // Left to the system, they might be some of the others.
+            // Ports chosen by the OS could collide with the other reserved ports.
             own.put("millrace.cluster.replication-port", Integer.toString(ports.get(first + 3)));
-            own.put("millrace.client.link-port", Integer.toString(ports.get(first + 4)));
+            own.put("millrace.client.native-port", Integer.toString(ports.get(first + 4)));
             TreeSet<String> taken = new TreeSet<>(own.keySet());
             taken.retainAll(overrides.keySet());
             if (!taken.isEmpty()) {
-                throw new IllegalArgumentException("an embedded cluster chooses " + taken + " itself");
+                throw new IllegalArgumentException("cannot override " + taken + ": the embedded cluster manages these settings");
             }
             Map<String, String> all = new HashMap<>(overrides);
             all.putAll(own);
             all.putIfAbsent("millrace.cache-heap-percent", Integer.toString(CACHE_HEAP_PERCENT / brokers));
-            all.putIfAbsent("millrace.cluster.bootstrap-delay", "0"); // there is no earlier cluster to find
+            all.putIfAbsent("millrace.cluster.bootstrap-delay", "0"); // there is no existing cluster to discover
             settings.put(id, SettingsLoader.load(Optional.empty(), Map.of(), all));
         }
     }
@@ -211,11 +243,10 @@ public final class EmbeddedCluster implements AutoCloseable {
                         .get(giveUpNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw new IllegalStateException("interrupted while the cluster started", e);
+                throw new IllegalStateException("interrupted while waiting for the cluster to start", e);
             } catch (ExecutionException | TimeoutException e) {
                 throw new IllegalStateException(
-                        "broker " + entry.getKey() + " is not ready: "
-                                + broker.readiness().missing(),
+                        "broker " + entry.getKey() + " did not become ready; unmet conditions: " + broker.readiness().missing(),
                         e);
             }
             if (ended.isDone()) {
@@ -231,12 +262,15 @@ public final class EmbeddedCluster implements AutoCloseable {
     private BrokerSettings settingsOf(int brokerId) {
         @Nullable BrokerSettings found = settings.get(brokerId);
         if (found == null) {
-            throw new IllegalArgumentException("there is no broker " + brokerId + ", only " + settings.keySet());
+            throw new IllegalArgumentException("unknown broker " + brokerId + "; the cluster has brokers " + settings.keySet());
         }
         return found;
     }
 
-    /** Below those that systems give to outgoing connections: a broker that is stopped must find its ports free again. */
+    /**
+     * Reserves free ports below the ephemeral range, so that outgoing connections cannot take the ports of a stopped
+     * broker.
+     */
     private void takeFreePorts(int count) {
         Random random = new Random();
         List<ServerSocket> open = new ArrayList<>();
@@ -248,7 +282,7 @@ public final class EmbeddedCluster implements AutoCloseable {
                         open.add(new ServerSocket(port, 1, InetAddress.getLoopbackAddress()));
                         ports.add(port);
                     } catch (BindException taken) {
-                        // by somebody else
+                        // in use by another process; try the next port
                     }
                 }
             }

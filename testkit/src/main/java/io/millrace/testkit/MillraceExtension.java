@@ -12,49 +12,62 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Runs an {@link EmbeddedCluster} around all tests of a class, which may take it as a parameter:
+ * A JUnit 5 extension that starts an {@link EmbeddedCluster} before the tests of a class and closes it afterwards.
+ * Tests receive the cluster as a parameter:
  *
- * <pre>{@code
- * @ExtendWith(MillraceExtension.class)
+ * <pre>
+ * &#64;ExtendWith(MillraceExtension.class)
  * class OrdersTest {
- *     @Test
- *     void anOrderIsPublished(EmbeddedCluster cluster) { … }
+ *     &#64;Test
+ *     void publishesAnOrder(EmbeddedCluster cluster) { … }
  * }
- * }</pre>
+ * </pre>
  *
- * <p>With other than one broker, or with settings, register it as a static field:
+ * <p>For more than one broker or for custom settings, register it as a static field:
  *
- * <pre>{@code
- * @RegisterExtension
+ * <pre>
+ * &#64;RegisterExtension
  * static final MillraceExtension MILLRACE = new MillraceExtension(3, Map.of("millrace.max-message-size", "64 KiB"));
- * }</pre>
+ * </pre>
+ *
+ * <p>The extension is thread-safe, but the cluster is not.
  */
 public final class MillraceExtension implements BeforeAllCallback, AfterAllCallback, ParameterResolver {
     private final int brokers;
     private final Map<String, String> settings;
-    /** Of the classes whose tests are running: nested ones, and those that run at the same time and have this from one superclass, share the cluster. */
+    /**
+     * The ids of the test classes that are using the cluster. Nested classes share it, as do concurrently running
+     * classes that inherit the extension from one superclass.
+     */
     private final Set<String> users = new HashSet<>();
 
     private @Nullable EmbeddedCluster cluster;
 
-    /** One broker with default settings. */
+    /** Creates an extension for one broker with default settings. */
     public MillraceExtension() {
         this(1, Map.of());
     }
 
-    /** See {@link EmbeddedCluster#start(int, Map)}. */
+    /**
+     * Creates an extension for a custom cluster. The arguments are validated when the cluster starts; see
+     * {@link EmbeddedCluster#start(int, Map)}.
+     *
+     * @param brokers the number of brokers: 1, 3 or 5
+     * @param settings broker settings by key
+     */
     public MillraceExtension(int brokers, Map<String, String> settings) {
         this.brokers = brokers;
         this.settings = Map.copyOf(settings);
     }
 
     /**
-     * The cluster of the tests that are running.
+     * Returns the cluster of the running tests.
      *
-     * @throws NullPointerException if none are
+     * @return the running cluster
+     * @throws NullPointerException if no test of the class is running
      */
     public synchronized EmbeddedCluster cluster() {
-        return Objects.requireNonNull(cluster, "no test of this class is running");
+        return Objects.requireNonNull(cluster, "the embedded cluster is only available while the tests of the class are running");
     }
 
     @Override

@@ -1,7 +1,7 @@
 /**
- * A Millrace cluster for the tests of an application: {@link io.millrace.testkit.EmbeddedCluster} runs one to five real
- * brokers in the test's own JVM – sockets, files, elections and all – and {@link io.millrace.testkit.MillraceExtension} does
- * that around the tests of a JUnit 5 class.
+ * An in-process Millrace cluster for application tests. {@link io.millrace.testkit.EmbeddedCluster} runs one, three or
+ * five real brokers in the test's JVM, with real sockets, files and elections.
+ * {@link io.millrace.testkit.MillraceExtension} manages such a cluster for a JUnit 5 test class.
  */
 @NullMarked
 package io.millrace.testkit;

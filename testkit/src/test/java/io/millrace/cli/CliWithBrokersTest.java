@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import picocli.CommandLine;
 
-/** The CLI, the HTTP API and the Java client against one in-process cluster of three brokers. */
+/** Tests the CLI, the HTTP API and the Java client against one in-process cluster of three brokers. */
 @Timeout(180)
 @SuppressWarnings("NullAway.Init") // Set before all tests.
 @Tag("slow")
@@ -66,7 +66,7 @@ class CliWithBrokersTest {
     }
 
     @Test
-    void theReplicationFactorFollowsReassignments() throws Exception {
+    void replicationFactorFollowsReassignments() throws Exception {
         assertThat(cli("topic create shrunk --assign 0=1,2,3 --assign 1=2,3,1").err())
                 .doesNotContain(WARNING);
         assertThat(cli("topic reassign shrunk:0 --to 1,2 --dry-run").err()).contains("shrunk-0: " + WARNING);
@@ -90,7 +90,7 @@ class CliWithBrokersTest {
     }
 
     @Test
-    void votersAreRemovedAndAddedByHand() {
+    void votersCanBeRemovedAndAddedManually() {
         Output removed = cli("cluster voters remove 3");
         assertThat(removed.out()).isEqualTo("the metadata voters are [1, 2]\n");
         assertThat(removed.err()).contains("2 voters tolerate no more failures than 1");
@@ -100,7 +100,7 @@ class CliWithBrokersTest {
     }
 
     @Test
-    void aTopicThatIsCreatedAgainHasAnotherUuid() {
+    void recreatedTopicHasADifferentUuid() {
         UUID first = client.admin().createTopic("reborn", 1, 1).uuid();
         client.admin().deleteTopic("reborn");
 
@@ -117,7 +117,7 @@ class CliWithBrokersTest {
     }
 
     @Test
-    void aGroupConsumesToTheEndOffsetsAtTheStartAndCommits() {
+    void groupConsumesToTheInitialEndOffsetsAndCommits() {
         String consume = "consume jobs --group batch --until-end";
         cli("topic create jobs -p 3");
         assertThat(cli(consume).out()).isEmpty();
@@ -259,7 +259,7 @@ class CliWithBrokersTest {
         return consumer;
     }
 
-    /** Waits until every broker's metadata has an array of this size at this place in the topic. */
+    /** Waits until, on every broker, the array at the given JSON pointer of the topic has the given size. */
     private static JsonNode awaitTopic(String topic, String pointer, int size) throws Exception {
         JsonNode page = JSON.missingNode();
         for (int broker = 1; broker <= 3; broker++) {

@@ -8,10 +8,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** A checker for "JSON conventions" in {@code docs/operations.md}. It compares the types of ids across documents. */
+/**
+ * A checker for the JSON naming and type conventions of the CLI and the HTTP API. It also checks that ids have the same
+ * type in all documents.
+ */
 final class JsonConvention {
     /** Fields whose content is defined by the user or by settings. */
-    private static final Set<String> OPAQUE = Set.of("given", "value");
+    private static final Set<String> OPAQUE = Set.of("overrides", "value");
 
     private final List<String> violations = new ArrayList<>();
     private final Map<String, JsonNodeType> idTypes = new HashMap<>();

@@ -24,15 +24,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Java's consumer on real brokers. */
+/** Tests the Java consumer against real brokers. */
 @Tag("slow")
 class ConsumingTest {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    /** Of three partitions that are being written and read, one after the other loses its leader. */
+    /** Three partitions are written and read while each broker in turn is stopped. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void everyRecordIsReadOnceAndInOrderAlthoughLeadersGoAway(boolean anyReplica) {
+    void everyRecordIsReadOnceAndInOrderDespiteLeaderFailover(boolean anyReplica) {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer();
@@ -81,9 +81,9 @@ class ConsumingTest {
         }
     }
 
-    /** Followers hear of a commit some milliseconds after the producer. */
+    /** Followers learn of a commit a few milliseconds after the producer does. */
     @Test
-    void aLinearizableFetchOfAFollowerHasWhatWasJustAcknowledged() {
+    void linearizableFollowerFetchSeesAllAcknowledgedRecords() {
         FetchOptions fresh = FetchOptions.DEFAULT
                 .withWaitMax(Duration.ZERO)
                 .withAnyReplica(true)
@@ -101,7 +101,7 @@ class ConsumingTest {
     }
 
     @Test
-    void aFetchWaitsForTheMinimumSizeOrTheTimeout() {
+    void fetchWaitsForTheMinimumSizeOrTheTimeout() {
         ConsumerSettings settings = ConsumerSettings.DEFAULT.withFetchBytesMin(10_000);
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = cluster.client();
@@ -123,7 +123,7 @@ class ConsumingTest {
     }
 
     @Test
-    void readingBeginsAtATimeInSegmentsLongClosed() {
+    void seekToTimestampFindsRecordsInClosedSegments() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(1, Map.of("millrace.segment-size", "64 KiB"));
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer();

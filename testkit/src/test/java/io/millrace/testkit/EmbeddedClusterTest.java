@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 
 class EmbeddedClusterTest {
     @Test
-    void threeBrokersServeWhileOneIsAwayAndItsDataIsThereWhenItIsBack() {
+    void clusterStaysAvailableAndKeepsDataAcrossABrokerRestart() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client()) {
             client.admin().createTopic("orders", 1, Admin.REPLICATION_FACTOR_DEFAULT);
@@ -43,7 +43,7 @@ class EmbeddedClusterTest {
     }
 
     @Test
-    void aTopicThatComparesRecordsByContentHasEachOnceWhoeverLeads() {
+    void deduplicationSurvivesLeaderFailover() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer()) {
@@ -76,7 +76,7 @@ class EmbeddedClusterTest {
     }
 
     @Test
-    void aRecordFromTheFutureFailsAloneUnlessItsBatchIsAtomic() {
+    void recordWithFutureTimestampFailsAloneUnlessItsBatchIsAtomic() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer()) {
@@ -113,7 +113,7 @@ class EmbeddedClusterTest {
     }
 
     @Test
-    void nothingIsLeftWhenItIsClosed() {
+    void closeStopsTheBrokersAndIsIdempotent() {
         EmbeddedCluster cluster = EmbeddedCluster.start();
         URI http = cluster.http(1);
 
@@ -121,11 +121,11 @@ class EmbeddedClusterTest {
 
         assertThatThrownBy(() -> new Socket(http.getHost(), http.getPort()).close())
                 .isInstanceOf(IOException.class);
-        cluster.close(); // twice is no more than once
+        cluster.close(); // closing again has no effect
     }
 
     @Test
-    void whatCannotBeIsRefused() {
+    void invalidArgumentsAreRejected() {
         assertThatIllegalArgumentException().isThrownBy(() -> EmbeddedCluster.start(2));
         assertThatThrownBy(() -> EmbeddedCluster.start(1, Map.of("millrace.segment-size", "much")))
                 .isInstanceOf(InvalidSettingsException.class)

@@ -32,14 +32,14 @@ import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Java's consumer in groups on real brokers. */
+/** Tests group consumers with worker threads against real brokers. */
 @Tag("slow")
 class GroupConsumingTest {
     private static final long PATIENCE_SECONDS = 120;
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 6;
 
-    /** What one member has handled, in its order. */
+    /** A group member and its running {@code forEach} loop. */
     private record Member(Consumer consumer, CompletableFuture<Void> running) {
         void leave() {
             consumer.close();
@@ -47,10 +47,10 @@ class GroupConsumingTest {
         }
     }
 
-    /** Of each partition, the offsets in the order in which they were handled by anybody. */
+    /** The offsets of each partition, in the order in which any member handled them. */
     private final Map<TopicPartition, ConcurrentLinkedQueue<Long>> handled = new ConcurrentHashMap<>();
 
-    /** Not the common pool, which the brokers need. */
+    /** Separate from the common pool, which the brokers need. */
     private final ExecutorService threads = Executors.newCachedThreadPool();
 
     private final Set<String> values = ConcurrentHashMap.newKeySet();
@@ -92,7 +92,7 @@ class GroupConsumingTest {
     }
 
     @Test
-    void membersThatComeAndGoHandleEachRecordOnceAndInOrder() {
+    void recordsAreHandledOnceAndInOrderWhileMembersJoinAndLeave() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer()) {
@@ -111,7 +111,7 @@ class GroupConsumingTest {
             await(() -> values.size() == all);
             members.forEach(Member::leave);
             assertThat(handled).hasSize(PARTITIONS);
-            // Orderly hand-overs: nothing twice, nothing out of order.
+            // Graceful rebalances cause no duplicates and no reordering.
             handled.values().forEach(offsets -> assertThat(offsets)
                     .containsExactlyElementsOf(
                             LongStream.range(0, all / PARTITIONS).boxed().toList()));
@@ -119,7 +119,7 @@ class GroupConsumingTest {
     }
 
     @Test
-    void everyRecordIsHandledAlthoughBrokersGoAway() {
+    void everyRecordIsHandledDespiteBrokerRestarts() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer()) {

@@ -24,13 +24,13 @@ import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The Java client's consumers and the brokers' coordinators, together. */
+/** Tests polling consumers together with the brokers' group coordinators. */
 @Timeout(180)
 class GroupOfConsumersTest {
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 6;
 
-    /** Reads until it is told to stop, and then leaves in order. */
+    /** A member that polls until it is stopped, and then leaves the group gracefully. */
     private static final class Member implements Runnable {
         final CountDownLatch hasPartitions = new CountDownLatch(1);
         private final MillraceClient client;
@@ -62,7 +62,7 @@ class GroupOfConsumersTest {
     }
 
     @Test
-    void whileMembersComeAndGoInOrderEachRecordIsHandledOnceAndInOrder() throws Exception {
+    void recordsAreHandledOnceAndInOrderAcrossGracefulRebalances() throws Exception {
         Map<TopicPartition, List<Long>> handled = new ConcurrentHashMap<>();
         ExecutorService threads = Executors.newCachedThreadPool();
         try (EmbeddedCluster cluster = EmbeddedCluster.start(1);

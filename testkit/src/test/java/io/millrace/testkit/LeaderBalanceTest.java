@@ -35,7 +35,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
-/** Leaders of a real cluster, moved by itself and by hand, and replicas. */
+/** Tests automatic and manual leader balancing, and replica reassignment, on a real cluster. */
 @Tag("slow")
 class LeaderBalanceTest {
     private static final String TOPIC = "orders";
@@ -64,7 +64,7 @@ class LeaderBalanceTest {
 
     private static Map<Integer, Integer> awaitLeaders(
             MillraceClient client, Predicate<Map<Integer, Integer>> condition) {
-        return await(() -> leaders(client), condition, counts -> "leaders of brokers: " + counts);
+        return await(() -> leaders(client), condition, counts -> "leader counts by broker: " + counts);
     }
 
     private static <T> T await(Supplier<T> look, Predicate<T> condition, Function<T, String> told) {
@@ -93,11 +93,11 @@ class LeaderBalanceTest {
     }
 
     @Test
-    void aBrokerThatWasRestartedGetsItsLeadersBack() throws Exception {
+    void restartedBrokerRegainsItsLeaders() throws Exception {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3, QUICK);
                 MillraceClient client = cluster.client()) {
             client.admin().createTopic(TOPIC, PARTITIONS, 3);
-            // Whoever was slow to begin may have lost an election that it was to win: that is balanced, too.
+            // A broker that started slowly may have lost its preferred elections. The balancer corrects that too.
             var unused = awaitLeaders(client, LeaderBalanceTest::areEven);
             cluster.stopBroker(2);
             assertThat(leaders(client)).containsEntry(2, 0);
@@ -108,9 +108,9 @@ class LeaderBalanceTest {
             unused = awaitLeaders(client, LeaderBalanceTest::areEven);
 
             System.out.printf(
-                    "leaders are even %d ms after a restart (settle time 2 s, a cycle a second)%n",
+                    "leaders were balanced %d ms after the restart (settle time 2 s, cycle interval 1 s)%n",
                     Duration.ofNanos(System.nanoTime() - startedNanos).toMillis());
-            // Of who was moved last the controller hears a moment later.
+            // The controller learns of the last transfer slightly later.
             String page =
                     await(() -> controllerPage(cluster), now -> now.contains("\"underReplicated\" : 0"), now -> now);
             assertThat(page).contains("of the mean, broker 2 0 %");
@@ -134,7 +134,7 @@ class LeaderBalanceTest {
     }
 
     @Test
-    void leadersAreMovedByHandAndRefusedForTheirReason() {
+    void manualTransfersRebalancingAndDrainWorkOrFailWithTheRightError() {
         Map<String, String> byHand = Map.of(
                 "millrace.leader-balance.enabled", "off",
                 "millrace.leader-balance.report-interval", "250 ms");
@@ -146,7 +146,7 @@ class LeaderBalanceTest {
             }
             assertThat(awaitLeaders(client, counts -> counts.getOrDefault(1, 0) == PARTITIONS))
                     .containsEntry(3, 0);
-            client.admin().transferLeader(TOPIC, 0, 1); // it does
+            client.admin().transferLeader(TOPIC, 0, 1); // broker 1 is already the leader
 
             LeaderPlan plan = awaitPlan(client);
             assertThat(plan.moves()).hasSize(8).allMatch(move -> move.from() == 1);
@@ -168,7 +168,7 @@ class LeaderBalanceTest {
             refused(client, "nothing", 0, 1, FailureReason.UNKNOWN_TOPIC);
 
             replicasOnOneBrokerAreSpread(client);
-            client.admin().deleteTopic(TOPIC); // three replicas, and a drain leaves two brokers
+            client.admin().deleteTopic(TOPIC); // its three replicas would not fit on the two brokers left after a drain
             client.admin().deleteTopic("lonely");
             aTopicGetsMoreReplicas(client);
             whoIsDrainedHandsOverBeforeItsReplicasLeave(client);
@@ -188,9 +188,9 @@ class LeaderBalanceTest {
         assertThat(topic.replicationFactor()).isEqualTo(2);
     }
 
-    /** As slowly as they may go, the replicas need seconds. */
+    /** At the lowest throttle, moving the replicas takes several seconds. */
     private static void whoIsDrainedHandsOverBeforeItsReplicasLeave(MillraceClient client) {
-        client.admin().alterBrokerConfig(OptionalInt.empty(), Map.of("move-throttle", "1 MiB"), List.of());
+        client.admin().alterBrokerConfig(OptionalInt.empty(), Map.of("reassignment.throttle", "1 MiB"), List.of());
         try (Producer producer = client.newProducer()) {
             for (int i = 0; i < 24_000; i++) {
                 ProducerRecord record = ProducerRecord.of("narrow", Bytes.wrap(new byte[1_000]));
@@ -229,10 +229,10 @@ class LeaderBalanceTest {
         return await(
                 () -> client.admin().rebalanceReplicas(true),
                 condition,
-                plan -> plan + ", under way: " + client.admin().listReassignments());
+                plan -> plan + ", in progress: " + client.admin().listReassignments());
     }
 
-    /** The controller knows of each leader when the brokers have reported it. */
+    /** Waits for a plan that reflects the current leaders, which the controller learns from the brokers' reports. */
     private static LeaderPlan awaitPlan(MillraceClient client) {
         return await(
                 () -> client.admin().rebalanceLeaders(true),

@@ -29,7 +29,7 @@ class MillraceExtensionTest {
     @Nested
     class Inner {
         @Test
-        void nestedTestsHaveTheSameClusterAndLeaveItRunning(EmbeddedCluster cluster) {
+        void nestedTestsShareTheClusterAndLeaveItRunning(EmbeddedCluster cluster) {
             assertThat(cluster).isSameAs(outer);
         }
     }

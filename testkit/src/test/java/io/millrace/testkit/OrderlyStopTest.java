@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
-/** A broker of a cluster that is told to stop. */
+/** Tests the graceful shutdown of one broker in a cluster. */
 @Tag("slow")
 class OrderlyStopTest {
     private static final String TOPIC = "orders";
@@ -22,7 +22,7 @@ class OrderlyStopTest {
     private static final int STOPPED = 2;
 
     @Test
-    void leavesItsPartitionsToOthersAndNoSendFails() {
+    void shutdownTransfersLeadershipAndNoSendFails() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client()) {
             client.admin().createTopic(TOPIC, PARTITIONS, 3);
@@ -39,7 +39,7 @@ class OrderlyStopTest {
         }
     }
 
-    /** Until it is told to stop, and fails with the first record that fails. */
+    /** Produces until stopped. Throws if any record fails. */
     private static List<RecordPosition> write(Producer producer, AtomicBoolean stopping) {
         List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
         while (!stopping.get()) {

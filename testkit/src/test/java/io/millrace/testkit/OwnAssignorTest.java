@@ -19,12 +19,15 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** An assignor on the brokers' class path, as a user would bring one. */
+/** Tests a custom assignor that a user has put on the brokers' class path. */
 @Timeout(120)
 public class OwnAssignorTest {
     private static final int PARTITIONS = 4;
 
-    /** Gives everything to the member whose rack comes first in the alphabet, as none of the broker's would. */
+    /**
+     * An assignor that gives all partitions to the member with the alphabetically first rack, which no built-in
+     * assignor does.
+     */
     public static final class ToTheRack implements Assignor {
         @Override
         public String name() {
@@ -43,7 +46,7 @@ public class OwnAssignorTest {
     }
 
     @Test
-    void isFoundByItsNameAndKnowsTheMembersRacks() {
+    void customAssignorIsFoundByNameAndSeesMemberRacks() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(1);
                 MillraceClient client = cluster.client()) {
             client.admin().createTopic("orders", PARTITIONS, 1);

@@ -29,17 +29,19 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
-/** A subscribed stream goes on though another broker leads; if the broker that serves it stops, another takes it up. */
+/**
+ * Tests that a subscription stream survives leader changes, and can be resumed on another broker when its broker stops.
+ */
 @Tag("slow")
 class StreamFailOverTest {
     private static final String TOPIC = "orders";
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
-    /** One stream, as a client in any language has it. */
+    /** A plain gRPC subscription, as a client in any language would use it. */
     private static final class Stream implements AutoCloseable {
         private final ManagedChannel channel;
         private final Iterator<SubscribeResponse> responses;
-        /** Of all records that came: which are to be v0 at 0, v1 at 1 and so on. */
+        /** The next expected offset. The record at offset n must have the value "v" + n. */
         private long position;
 
         Stream(String address, long offset) {
@@ -54,7 +56,7 @@ class StreamFailOverTest {
             position = offset;
         }
 
-        /** Fails if anything is told that is no record, or not the next one. */
+        /** Reads up to the given offset, and fails on any error or unexpected record. */
         void readTo(long end) {
             while (position < end) {
                 SubscribeResponse response = responses.next();
@@ -85,7 +87,7 @@ class StreamFailOverTest {
     }
 
     @Test
-    void aStreamGoesOnWithAnotherLeaderAndIsTakenUpAtAnotherBroker() {
+    void streamSurvivesLeaderChangesAndResumesOnAnotherBroker() {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3, Map.of("millrace.leader-balance.enabled", "off"));
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer();
@@ -107,7 +109,7 @@ class StreamFailOverTest {
                     read(consumer, consumed, written);
                 }
 
-                cluster.stopBroker(1); // which leads, and serves one of them
+                cluster.stopBroker(1); // the leader, which also serves the first stream
                 written = write(producer, written);
                 producer.flush();
                 second.readTo(written);

@@ -16,14 +16,14 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A client whose addresses lead to two clusters. */
+/** Tests a client whose addresses lead to two different clusters. */
 @Timeout(180)
 @Tag("slow")
 class TwoClustersTest {
     private static final int RECORDS = 20;
 
     @Test
-    void anAdvertisedAddressThatLeadsToAnotherClusterReceivesNoRecords() {
+    void advertisedAddressOfAnotherClusterReceivesNoRecords() {
         try (EmbeddedCluster other = EmbeddedCluster.start();
                 MillraceClient otherClient = other.client();
                 EmbeddedCluster ours =

@@ -24,39 +24,40 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The command line of {@code bin/bench}, and the order of what it does. Exit code 1: something could not be measured. */
+/** The command line and main sequence of {@code bin/bench}. The exit code is 1 if any measurement failed. */
 @Command(
         name = "bin/bench",
         mixinStandardHelpOptions = true,
         sortOptions = false,
         description = {
-            "Measures Millrace beside Kafka and NATS on this machine, in one run.",
+            "Benchmarks Millrace, Kafka and NATS side by side on this machine.",
             "",
-            "Starts three servers of each, drives the same work by turns from one client process each, and prints medians,"
-                    + " ranges and ratios. Linux only: it reads /proc. 'bin/bench micro' runs the micro-benchmarks."
+            "Starts three servers and one client process per system, runs the same workload on each system" + " in turn, and prints medians, ranges and ratios. Requires Linux, because it reads /proc." + " 'bin/bench micro' runs the microbenchmarks."
         },
         footer = {
             "",
-            "Systems: millrace, millrace-unflushed (flush.policy=os), kafka (default flush), kafka-flushed"
-                    + " (flush.messages=1), nats (if nats-server is installed), nats-flushed (sync_interval: always; from"
-                    + " nats-server 2.10 on).",
-            "Cells of 'writes': 1KiB-1p, 1KiB-12p, 100B-1p, 100B-12p (throughput), latency (1,000 records/s), batch (one at a"
-                    + " time or all at once).",
-            "Cells of 'reads': read-1p, read-12p (all of a topic, warm and cold), fan-out (20 consumers), delivery (1,000"
-                    + " records/s, from due to handled), rebalance (members come and go; not of NATS).",
+            "Systems: millrace, millrace-unflushed (flush.policy=os), kafka (default flush), kafka-flushed" + " (flush.messages=1), nats (if nats-server is installed), nats-flushed (sync_interval: always;" + " requires nats-server 2.10 or later).",
+            "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 100B-1p, 100B-12p (throughput), latency" + " (1,000 records/s), batch (single records compared with one batch).",
+            "Scenarios of 'reads': read-1p, read-12p (a whole topic, warm and cold), fan-out (20 consumers)," + " delivery (end-to-end latency at 1,000 records/s), rebalance (members join and leave;" + " not for NATS).",
             "",
             "Examples:",
             "  bin/bench --quick",
-            "  bin/bench --systems millrace,kafka --cells 1KiB-1p,latency --runs 5 --seconds 20",
+            "  bin/bench --systems millrace,kafka --scenarios 1KiB-1p,latency --runs 5 --seconds 20",
             "  bin/bench reads --megabytes 200 --runs 2"
         })
 final class BenchMain implements Callable<Integer> {
     private static final Duration READY = Duration.ofMinutes(3);
-    /** So that each server leads some. */
+    /** Enough partitions for each server to lead some. */
     private static final int PARTITIONS_TO_WARM_UP = 12;
-    /** After each, what it has written is deleted: three replicas of what is taken in a minute may be 30 GB. */
+    /**
+     * The duration of one warm-up round. Its data is deleted afterwards, because one minute of writes can take 30 GB on
+     * three replicas.
+     */
     private static final int WARM_UP_ROUND_SECONDS = 15;
-    /** Of records that come alone there are few in a second, and JIT compilers count: it takes some 100,000 on each leader until all is compiled. */
+    /**
+     * Paced workloads need a longer warm-up. They send few records per second, and the JIT compiler needs about 100,000
+     * on each leader to compile everything.
+     */
     private static final int PACED_WARM_UP_FACTOR = 4;
 
     private static final Duration SETTLE = Duration.ofSeconds(5);
@@ -73,43 +74,43 @@ final class BenchMain implements Callable<Integer> {
             split = ",",
             paramLabel = "NAME",
             description =
-                    "Which to measure; ratios are those of the first to the others. Default: all; of reads those that flush by default.")
+                    "The systems to measure. Ratios compare the first to each of the others. Default: all for" + " 'writes'; those with default flushing for 'reads'.")
     private List<PeerSystem> systems = List.of();
 
     @Option(
-            names = "--cells",
+            names = "--scenarios",
             split = ",",
             paramLabel = "NAME",
-            description = "What to measure. Default: all of the work.")
+            description = "The scenarios to run. Default: all of the chosen workload.")
     private List<Cell> cells = List.of();
 
-    @Option(names = "--runs", paramLabel = "N", description = "Repetitions. Default: 3.")
+    @Option(names = "--runs", paramLabel = "N", description = "Number of repetitions. Default: 3.")
     private int runs = 3;
 
-    @Option(names = "--seconds", paramLabel = "N", description = "Of each measurement. Default: 15.")
+    @Option(names = "--seconds", paramLabel = "N", description = "Duration of each measurement in seconds. Default: 15.")
     private int seconds = 15;
 
-    @Option(names = "--warm-up", paramLabel = "N", description = "Seconds before each measurement. Default: 5.")
+    @Option(names = "--warm-up", paramLabel = "N", description = "Warm-up before each measurement in seconds. Default: 5.")
     private int warmUpSeconds = 5;
 
     @Option(
             names = "--first-warm-up",
             paramLabel = "N",
             description =
-                    "Seconds of each system with each record size, on all its servers, before all else; four times as long at 1,000 records/s. Default: 60.")
+                    "Initial warm-up in seconds for each system and record size, on all servers. It is four times" + " as long for scenarios at 1,000 records/s. Default: 60.")
     private int firstWarmUpSeconds = 60;
 
     @Option(
             names = "--megabytes",
             paramLabel = "N",
             description =
-                    "Of values, to be written and then read; of each topic there are three replicas. Default: 1000.")
+                    "Megabytes of values to write and then read. Each topic has three replicas. Default: 1000.")
     private int megabytes = 1_000;
 
-    @Option(names = "--quick", description = "One run, 5 s each, little warm-up: whether it works, not how fast it is.")
+    @Option(names = "--quick", description = "A smoke test: one run of 5 s per scenario with a short warm-up. The numbers are not meaningful.")
     private boolean quick;
 
-    @Option(names = "--base-port", paramLabel = "N", description = "Servers take ports N to N+39. Default: 9692.")
+    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+39. Default: 9692.")
     private int basePort = 9_692;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -132,12 +133,12 @@ final class BenchMain implements Callable<Integer> {
     private volatile boolean ending;
     private int topics;
 
-    /** The others stand still. */
+    /** The system that is running. All others are paused. */
     private @Nullable PeerSystem awake;
 
     private BenchMain() {}
 
-    /** For {@code bin/bench}. */
+    /** Runs {@code bin/bench}. */
     public static void main(String[] arguments) {
         CommandLine command = new CommandLine(new BenchMain());
         command.registerConverter(PeerSystem.class, label -> named(PeerSystem.values(), label));
@@ -147,21 +148,20 @@ final class BenchMain implements Callable<Integer> {
             if (!(failure instanceof IOException)) {
                 throw failure;
             }
-            say("%s", String.valueOf(failure.getMessage())); // servers that do not start
+            say("%s", String.valueOf(failure.getMessage())); // for example, servers that failed to start
             return 1;
         });
         System.exit(command.execute(arguments));
     }
 
-    /** The constant whose {@code toString} it is. */
+    /** Returns the constant whose {@code toString} matches the label. */
     private static <T> T named(T[] values, String label) {
         for (T value : values) {
             if (value.toString().equalsIgnoreCase(label)) {
                 return value;
             }
         }
-        throw new CommandLine.TypeConversionException("'" + label + "' is none of "
-                + String.join(", ", Stream.of(values).map(Object::toString).toList()));
+        throw new CommandLine.TypeConversionException("'" + label + "' is not one of " + String.join(", ", Stream.of(values).map(Object::toString).toList()));
     }
 
     @Override
@@ -185,7 +185,7 @@ final class BenchMain implements Callable<Integer> {
         Machine machine = Machine.here(directory);
         List<PeerSystem> measured = start();
         if (measured.isEmpty()) {
-            say("nothing is left to measure");
+            say("no system is available to measure");
             return 1;
         }
         warmUp(measured);
@@ -197,9 +197,9 @@ final class BenchMain implements Callable<Integer> {
         return problems.isEmpty() ? 0 : 1;
     }
 
-    // ------------------------------------------------------------------------------------------------- start and end
+    // Startup and shutdown.
 
-    /** Starts what can be started, and says what cannot. */
+    /** Starts the available systems, and reports the others as skipped. */
     private List<PeerSystem> start() throws Exception {
         List<PeerSystem> started = new ArrayList<>();
         for (PeerSystem system : systems) {
@@ -207,7 +207,7 @@ final class BenchMain implements Callable<Integer> {
             Optional<String> problem = its.problem();
             if (problem.isPresent()) {
                 servers.remove(system.servers);
-                say("%s is left out: %s", system, problem.get());
+                say("skipping %s: %s", system, problem.get());
             } else {
                 started.add(system);
             }
@@ -246,7 +246,7 @@ final class BenchMain implements Callable<Integer> {
         }
     }
 
-    /** A system is ready when it takes records. */
+    /** Waits until the system accepts records. */
     private void awaitReady(PeerSystem system) throws Exception {
         long deadline = System.nanoTime() + READY.toNanos();
         while (!ending) {
@@ -266,13 +266,13 @@ final class BenchMain implements Callable<Integer> {
         return new DriverProcess(system, bootstrap, out.resolve("client-" + system + ".log"));
     }
 
-    /** Ends all that was started, and removes what it has written. */
+    /** Stops all processes and deletes their data. */
     private synchronized void end() {
         ending = true;
         try {
             Processes.signal("CONT", everyPid());
         } catch (IOException e) {
-            say("cannot wake what stands still: %s", e);
+            say("cannot resume the paused processes: %s", e);
         }
         List<AutoCloseable> started = new ArrayList<>(drivers.values());
         started.addAll(servers.values());
@@ -280,7 +280,7 @@ final class BenchMain implements Callable<Integer> {
             try {
                 each.close();
             } catch (Exception e) {
-                say("cannot end what was started: %s", e);
+                say("cannot stop a process: %s", e);
             }
         }
         Path all = directory;
@@ -299,9 +299,12 @@ final class BenchMain implements Callable<Integer> {
         }
     }
 
-    // ---------------------------------------------------------------------------------------------------- measuring
+    // Measurement.
 
-    /** For latencies too: records that come alone take other ways than many together. */
+    /**
+     * Warms up all systems. This includes the latency scenarios, because single records take different code paths than
+     * large batches.
+     */
     private void warmUp(List<PeerSystem> measured) throws Exception {
         for (Cell cell : List.of(Cell.KIB_12P, Cell.SMALL_12P, Cell.LATENCY, Cell.READ_12P, Cell.DELIVERY)) {
             for (PeerSystem system : measured) {
@@ -367,8 +370,8 @@ final class BenchMain implements Callable<Integer> {
     }
 
     /**
-     * All others stand still: on two cores, what idle servers do for their clusters doubles the slowest hundredth of another's latencies. Who
-     * has stood still gets time to elect leaders and to renew sessions.
+     * Pauses all other systems. On two cores, the background work of idle servers doubles another system's p99 latency.
+     * The resumed system gets time to elect leaders and renew sessions.
      */
     private void giveTurnTo(PeerSystem system) throws Exception {
         if (system != awake) {
@@ -380,7 +383,7 @@ final class BenchMain implements Callable<Integer> {
 
     private synchronized void wakeOnly(PeerSystem system) throws IOException {
         if (ending) {
-            return; // whoever stands still would not end
+            return; // a paused process could not be stopped
         }
         List<Long> its = pidsOf(system);
         Processes.signal(
@@ -403,7 +406,7 @@ final class BenchMain implements Callable<Integer> {
         return pids;
     }
 
-    /** A client that has ended is replaced by another, which is cold. */
+    /** Runs a task in the system's client process. If that process has died, it is replaced by a cold one. */
     private TaskResult answer(Task task, PeerSystem system) throws Exception {
         try {
             return Objects.requireNonNull(drivers.get(system)).run(task);
@@ -428,13 +431,13 @@ final class BenchMain implements Callable<Integer> {
                 directoryOf(system.servers).toString());
     }
 
-    // ---------------------------------------------------------------------------------------------------- reporting
+    // Reporting.
 
     private void report(Machine machine, List<PeerSystem> measured) throws IOException {
         StringBuilder text = new StringBuilder();
         text.append(String.format(
                 Locale.ROOT,
-                "%s: %d processors, %s, %s, Java %s; load average before %s, after %s; the disk forced %d MB/s before, %d after%n",
+                "%s: %d processors, %s, %s, Java %s; load average %s before, %s after;" + " disk fsync throughput %d MB/s before, %d after%n",
                 machine.date(),
                 machine.processors(),
                 machine.memory(),
@@ -446,7 +449,7 @@ final class BenchMain implements Callable<Integer> {
                 DiskProbe.megabytesPerSecond(Objects.requireNonNull(directory))));
         text.append(String.format(
                 Locale.ROOT,
-                "RF 3, %d runs of %d s after %d s each; medians and (ranges); ratios are those of single runs%n",
+                "RF 3, %d runs of %d s, each after %d s of warm-up; medians and (ranges); ratios are per run%n",
                 runs,
                 seconds,
                 warmUpSeconds));

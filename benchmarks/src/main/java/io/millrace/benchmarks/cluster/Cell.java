@@ -4,8 +4,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * A piece of work that every system gets, in this order: latencies first, since the disk has still to do with gigabytes that were written and
- * deleted when nobody else has.
+ * A benchmark scenario. Every system runs them in this order. Latency comes first, because the disk stays busy for a
+ * while after gigabytes have been written and deleted.
  */
 enum Cell {
     LATENCY("latency", Kind.LATENCY, 1_024, 1),
@@ -20,7 +20,7 @@ enum Cell {
     DELIVERY("delivery", Kind.DELIVERY, 1_024, 1),
     REBALANCE("rebalance", Kind.REBALANCE, 1_024, 12);
 
-    /** What belongs together on the command line. */
+    /** A group of scenarios that is selected on the command line. */
     enum Work {
         WRITES,
         READS;
@@ -31,7 +31,7 @@ enum Cell {
                     .toList();
         }
 
-        /** With and without flushing, reads are alike. */
+        /** Returns the default systems. Reads do not depend on flushing, so they use only one variant of each. */
         List<PeerSystem> systems() {
             return Stream.of(PeerSystem.values())
                     .filter(system -> this == WRITES || system.isDefault())
@@ -39,26 +39,26 @@ enum Cell {
         }
     }
 
-    /** What is done, and thus what is measured. */
+    /** The type of a scenario, which determines its metrics. */
     enum Kind {
-        /** As many as are taken, by batches that linger: how many are acknowledged, and what that costs. */
+        /** Maximum throughput with lingering batches: the acknowledged rate and its cost. */
         THROUGHPUT(Work.WRITES),
-        /** {@value Driver#PACED_PER_SECOND} records a second at an even pace, without linger. */
+        /** {@value Driver#PACED_PER_SECOND} evenly paced records per second, without linger. */
         LATENCY(Work.WRITES),
-        /** 10, 100 and 1,000 records, each when the one before is acknowledged, and all together. */
+        /** 10, 100 and 1,000 records, sent once one at a time and once as a batch. */
         BATCH(Work.WRITES),
         /**
-         * All of a topic from its first record on, by one consumer without a group: when the operating system of the servers has it in
-         * memory ("warm"), and when that has been told to drop it ("cold").
+         * One consumer without a group reads a whole topic, once from the servers' page cache ("warm") and once after
+         * the cache was dropped ("cold").
          */
         READ(Work.READS),
-        /** {@value ReadTasks#CONSUMERS} consumers that read a tenth of that, all of it each, at once. */
+        /** {@value ReadTasks#CONSUMERS} concurrent consumers each read a whole topic that is a tenth of that size. */
         FAN_OUT(Work.READS),
-        /** {@value Driver#PACED_PER_SECOND} records a second at an even pace, and a consumer that waits for them. */
+        /** {@value Driver#PACED_PER_SECOND} evenly paced records per second, with a consumer waiting for them. */
         DELIVERY(Work.READS),
         /**
-         * {@value Driver#PACED_PER_SECOND} records a second to all partitions by turns, and a group of three members which a fourth and a
-         * fifth join, and which then two leave.
+         * {@value Driver#PACED_PER_SECOND} records per second, round-robin to all partitions. A group starts with three
+         * members, two more join, and then two leave.
          */
         REBALANCE(Work.READS);
 
@@ -68,7 +68,7 @@ enum Cell {
             this.work = work;
         }
 
-        /** JetStream has neither partitions nor groups that share them out. */
+        /** Returns whether the system supports this scenario. JetStream has neither partitions nor consumer groups. */
         boolean isFor(PeerSystem system) {
             return this != REBALANCE || (system != PeerSystem.NATS && system != PeerSystem.NATS_FLUSHED);
         }
@@ -129,7 +129,7 @@ enum Cell {
         this.partitions = partitions;
     }
 
-    /** Whether whoever has done this does the other as fast as it can. */
+    /** Returns whether running this scenario warms up the code paths of the other one. */
     boolean warmsUp(Cell other) {
         boolean isAlike = kind.work == other.kind.work && recordBytes == other.recordBytes;
         boolean hasSingleRecords = other.kind.isPaced() || other.kind == Kind.BATCH || other.kind == Kind.REBALANCE;

@@ -5,8 +5,8 @@ import java.util.concurrent.TimeUnit;
 import org.HdrHistogram.Histogram;
 
 /**
- * How long records are under way from when they were due until they are handled. There is one partition, which keeps the order: the
- * record that is handled as the tenth was due as the tenth.
+ * The end-to-end latency of records, from their scheduled send time until they are processed. There is a single
+ * partition, so the nth record processed is the nth record scheduled.
  */
 final class Deliveries implements Load.Listener {
     private static final long PATIENCE_SECONDS = 60;
@@ -21,9 +21,11 @@ final class Deliveries implements Load.Listener {
     private long handled;
 
     /**
-     * @param measureFrom the number of the first record that counts
-     * @param end how many records there will be
-     * @param meter is told what this is told
+     * Creates a recorder.
+     *
+     * @param measureFrom the number of the first record that is measured
+     * @param end the total number of records
+     * @param meter receives the start and end of the measurement
      */
     Deliveries(long measureFrom, long end, Load.Listener meter) {
         this.measureFrom = measureFrom;
@@ -58,12 +60,12 @@ final class Deliveries implements Load.Listener {
         notifyAll();
     }
 
-    /** Waits until all are handled. */
+    /** Waits until all records are processed, and returns their latencies. */
     synchronized Histogram latencyMicros() throws InterruptedException {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
         while (handled < end) {
             if (System.nanoTime() > deadline) {
-                throw new IllegalStateException(handled + " of " + end + " records were handled");
+                throw new IllegalStateException("timed out after " + handled + " of " + end + " records were processed");
             }
             TimeUnit.SECONDS.timedWait(this, 1);
         }

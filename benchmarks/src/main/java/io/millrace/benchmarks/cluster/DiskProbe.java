@@ -8,14 +8,20 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.Random;
 
-/** How much a disk makes durable. Three replicas that share it and wait for it take about a third of that, however good they are. */
+/**
+ * A measurement of a disk's durable write throughput. Three replicas that share the disk and fsync can reach at most
+ * about a third of it.
+ */
 final class DiskProbe {
     private static final int PIECE_BYTES = 1024 * 1024;
     private static final Duration LASTS = Duration.ofSeconds(2);
 
     private DiskProbe() {}
 
-    /** Of a file in that directory that grows by a MiB at a time, each of which is forced; in millions of bytes a second. */
+    /**
+     * Appends to a file in the directory with an fsync after each MiB, and returns the rate in millions of bytes per
+     * second.
+     */
     static long megabytesPerSecond(Path directory) throws IOException {
         byte[] noise = new byte[PIECE_BYTES];
         new Random(0).nextBytes(noise);

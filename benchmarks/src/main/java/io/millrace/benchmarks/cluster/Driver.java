@@ -14,12 +14,12 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
-/** Does one task after the other with one system's client. */
+/** The runner of tasks, one at a time, with one system's client. */
 final class Driver {
-    /** Of the work that is paced, records. */
+    /** The rate of paced scenarios, in records per second. */
     static final int PACED_PER_SECOND = 1_000;
 
-    /** Of the work that is one record at a time or all at once; the median counts. */
+    /** The repetitions of each measurement in the batch scenario. The median is reported. */
     private static final int ROUNDS = 3;
 
     private final LoadClient client;
@@ -98,7 +98,7 @@ final class Driver {
         }
     }
 
-    /** Something that takes a time. */
+    /** A timed operation. */
     private interface Round {
         double millis() throws Exception;
     }
@@ -126,7 +126,7 @@ final class Driver {
         return (System.nanoTime() - start) / 1e6;
     }
 
-    /** Returns when they are acknowledged. */
+    /** Sends records and waits until they are acknowledged. */
     static void send(LoadClient.Sender sender, int first, int count) throws Exception {
         CountDownLatch left = new CountDownLatch(count);
         AtomicReference<@Nullable Throwable> problem = new AtomicReference<>();
@@ -137,7 +137,7 @@ final class Driver {
             });
         }
         if (count > 1) {
-            sender.flush(); // they are all there: nothing to linger for
+            sender.flush(); // all records are queued, so there is no need to linger
         }
         left.await();
         Throwable failure = problem.get();

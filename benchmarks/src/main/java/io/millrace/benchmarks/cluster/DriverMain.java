@@ -7,17 +7,21 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The client process of one system: takes {@link Task}s from its standard input until that ends, and answers each with a {@link
- * TaskResult}.
+ * The client process of one system. It reads {@link Task}s from standard input until that ends, and responds to each
+ * with a {@link TaskResult}.
  */
 final class DriverMain {
     private DriverMain() {}
 
-    /** @param arguments the system's label, and where its servers are */
+    /**
+     * Runs the client.
+     *
+     * @param arguments the system's name and its bootstrap addresses
+     */
     public static void main(String[] arguments) throws Exception {
         ObjectMapper json = new ObjectMapper();
         PrintStream answers = System.out;
-        System.setOut(System.err); // what a library has to say is no answer
+        System.setOut(System.err); // keep library output out of the results
         BufferedReader tasks = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         try (LoadClient client = client(PeerSystem.valueOf(arguments[0]), arguments[1])) {
             Driver driver = new Driver(client);

@@ -7,14 +7,18 @@ import java.io.Writer;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The client process of one system, for as long as the benchmark runs. */
+/** A handle to one system's client process, which runs for the whole benchmark. */
 final class DriverProcess implements AutoCloseable {
     private final ObjectMapper json = new ObjectMapper();
     private final Process process;
     private final Writer tasks;
     private final BufferedReader results;
 
-    /** @param log what the client has to say */
+    /**
+     * Starts the process.
+     *
+     * @param log the file for its standard error
+     */
     DriverProcess(PeerSystem system, String bootstrap, Path log) throws IOException {
         List<String> command = List.of(
                 System.getProperty("java.home") + "/bin/java",
@@ -41,12 +45,12 @@ final class DriverProcess implements AutoCloseable {
         tasks.flush();
         String line = results.readLine();
         if (line == null) {
-            throw new IOException("the client process has ended");
+            throw new IOException("the client process has exited");
         }
         return json.readValue(line, TaskResult.class);
     }
 
-    /** It ends when its input does. */
+    /** Closes the process's input, which makes it exit. */
     @Override
     public void close() throws IOException {
         try {

@@ -8,17 +8,22 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Which member of a group handled a record of which partition when, and for how long nobody did. Times are those of one nanosecond clock. */
+/**
+ * A timeline of which group member processed each partition's records, from which pauses are derived. All times are on
+ * one nanosecond clock.
+ */
 final class Handovers {
     private record Handled(long nanos, int member) {}
 
     /**
-     * The longest times between two records of a partition.
+     * The longest gaps between two records of a partition.
      *
-     * @param keptMillis of partitions that only one member handled; 0 if there is none
-     * @param movedMillis of partitions that moved: between the last record that one member handled, and the first that another did; 0 if none moved
-     * @param moved how many partitions moved
-     * @param lastMoveNanos when the last of those was first handled by its new member; the begin of the time if none moved
+     * @param keptMillis the longest gap in a partition that kept its member; 0 if there is none
+     * @param movedMillis the longest gap between the last record of one member and the first of the next; 0 if no
+     *     partition moved
+     * @param moved the number of partitions that moved
+     * @param lastMoveNanos when the last moved partition was first processed by its new member; the start of the
+     *     interval if none moved
      */
     record Pauses(double keptMillis, double movedMillis, int moved, long lastMoveNanos) {}
 
@@ -34,7 +39,10 @@ final class Handovers {
         byPartition.get(partition).add(new Handled(nanos, member));
     }
 
-    /** Whether since this time every partition was handled by exactly one of these, and each of them has had its share. */
+    /**
+     * Returns whether, since the given time, each partition was processed by exactly one of these members, and the
+     * members had equal shares.
+     */
     synchronized boolean evenSince(long nanos, Set<Integer> members) {
         Map<Integer, Integer> shares = new HashMap<>();
         members.forEach(member -> shares.put(member, 0));
@@ -52,7 +60,7 @@ final class Handovers {
         return shares.values().stream().allMatch(share -> share == least || share == least + 1);
     }
 
-    /** Of the time between these two: what had begun before and ended in it counts, what ended later does not. */
+    /** Returns the pauses that ended within the interval, including those that started before it. */
     synchronized Pauses between(long fromNanos, long toNanos) {
         long kept = 0;
         long moved = 0;

@@ -18,13 +18,17 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Acknowledged by all in-sync replicas, idempotent. */
+/** The Kafka client, with {@code acks=all} and idempotence. */
 final class KafkaLoad implements LoadClient {
     private final String bootstrap;
     private final boolean flushed;
     private final Admin admin;
 
-    /** @param flushed whether each append is forced to disk before it is acknowledged */
+    /**
+     * Creates a client.
+     *
+     * @param flushed whether each append is flushed to disk before it is acknowledged
+     */
     KafkaLoad(String bootstrap, boolean flushed) {
         this.bootstrap = bootstrap;
         this.flushed = flushed;
@@ -46,8 +50,9 @@ final class KafkaLoad implements LoadClient {
     }
 
     /**
-     * Until each partition takes a record. A leader that is only just becoming one refuses the first batch of several in flight, takes
-     * the second, and refuses the first from then on (OutOfOrderSequenceException) until it expires, two minutes later: seen with 4.2.2.
+     * Waits until each partition accepts a record. A broker that is just becoming leader rejects the first of several
+     * batches in flight and accepts the second. It then rejects the first (OutOfOrderSequenceException) until that
+     * expires two minutes later. Observed with Kafka 4.2.2.
      */
     private void awaitLeaders(String topic, int partitions) throws Exception {
         try (KafkaProducer<byte[], byte[]> producer = producer(0)) {
@@ -85,7 +90,7 @@ final class KafkaLoad implements LoadClient {
         KafkaProducer<byte[], byte[]> producer = producer(linger ? LINGER_MILLIS : 0);
         return new Sender() {
             @Override
-            @SuppressWarnings("FutureReturnValueIgnored") // the callback is told the same
+            @SuppressWarnings("FutureReturnValueIgnored") // the callback gets the same result
             public void send(long number, Load.Acknowledgement acknowledgement) {
                 byte[] value = values.get((int) (number % values.size()));
                 Integer partition = linger ? null : (int) (number % partitions);
@@ -118,7 +123,7 @@ final class KafkaLoad implements LoadClient {
                 consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.value().length)));
     }
 
-    /** With the protocol of KIP-848: the broker assigns, and only what moves is revoked. */
+    /** Uses the protocol of KIP-848, in which the broker assigns partitions and only those that move are revoked. */
     @Override
     public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
         KafkaConsumer<byte[], byte[]> consumer = consumer(Map.of(
@@ -132,7 +137,11 @@ final class KafkaLoad implements LoadClient {
         return new Polling(consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.partition())));
     }
 
-    /** @param more settings than every consumer has */
+    /**
+     * Creates a consumer.
+     *
+     * @param more settings in addition to the common ones
+     */
     private KafkaConsumer<byte[], byte[]> consumer(Map<String, Object> more) {
         Map<String, Object> settings = new HashMap<>(more);
         settings.put(ConsumerConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);

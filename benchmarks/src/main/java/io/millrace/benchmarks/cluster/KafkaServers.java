@@ -10,9 +10,12 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Kafka's own server from Maven Central, without ZooKeeper: each of the three is broker and controller. */
+/**
+ * A Kafka cluster from the jars on Maven Central, in KRaft mode. Each of the three servers is both broker and
+ * controller.
+ */
 final class KafkaServers implements Servers {
-    /** What Kafka's start script gives to the JVM. */
+    /** The JVM flags of Kafka's start script. */
     private static final List<String> JVM_FLAGS = List.of(
             "-Xms1g",
             "-Xmx1g",
@@ -24,7 +27,7 @@ final class KafkaServers implements Servers {
             "-Dorg.apache.logging.log4j.level=WARN",
             "-Djava.awt.headless=true");
 
-    /** Any that is valid. */
+    /** An arbitrary valid cluster id. */
     private static final String CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qg";
 
     private final String version;
@@ -35,8 +38,10 @@ final class KafkaServers implements Servers {
     private final Processes processes = new Processes();
 
     /**
-     * @param version of the server and all that belongs to it
-     * @param home of Millrace, below which Maven puts the server
+     * Creates the cluster without starting it.
+     *
+     * @param version the Kafka version
+     * @param home Millrace's directory, under which Maven stores the server jars
      */
     KafkaServers(String version, Path home, Path directory, int basePort) {
         this.version = version;
@@ -46,10 +51,10 @@ final class KafkaServers implements Servers {
         this.basePort = basePort;
     }
 
-    /** Has Maven fetch the server, the first time. */
+    /** Downloads the server with Maven on first use. */
     @Override
     public Optional<String> problem() {
-        Path log = home.resolve("benchmarks/target/kafka-server.out"); // stays when the servers' directory goes
+        Path log = home.resolve("benchmarks/target/kafka-server.out"); // outlives the servers' directory
         try {
             Files.createDirectories(directory);
             if (!isThere()) {
@@ -65,9 +70,9 @@ final class KafkaServers implements Servers {
                                 "dependency:copy-dependencies"),
                         log);
             }
-            return isThere() ? Optional.empty() : Optional.of("Maven did not bring the server: see " + log);
+            return isThere() ? Optional.empty() : Optional.of("Maven did not download the server; see " + log);
         } catch (Exception e) {
-            return Optional.of("Maven cannot bring the server " + version + ": " + e.getMessage());
+            return Optional.of("Maven cannot download Kafka " + version + ": " + e.getMessage());
         }
     }
 

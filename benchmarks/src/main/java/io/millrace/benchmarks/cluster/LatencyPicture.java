@@ -15,9 +15,9 @@ import org.knowm.xchart.XYChartBuilder;
 import org.knowm.xchart.style.Styler;
 import org.knowm.xchart.style.markers.SeriesMarkers;
 
-/** How latencies are distributed: what part of the records was acknowledged later than that. */
+/** A chart of the latency distribution by percentile. */
 final class LatencyPicture {
-    /** The axis is linear in these: 1 is 90 %, 2 is 99 %, and what is beyond 4 is a handful of records. */
+    /** The range of the x axis in nines: 1 is 90 %, 2 is 99 %. Beyond 4 there are only a few records. */
     private static final int NINES = 4;
 
     private static final int POINTS_PER_NINE = 40;
@@ -32,7 +32,7 @@ final class LatencyPicture {
         }
     }
 
-    /** A line for each system that was measured, of all its repetitions together. */
+    /** Creates a chart with one line for each measured system, over all its repetitions. */
     static XYChart chart(Results results, Cell cell, List<PeerSystem> systems) {
         XYChart chart = new XYChartBuilder()
                 .width(900)
@@ -40,7 +40,7 @@ final class LatencyPicture {
                 .title(String.format(
                         Locale.ROOT, "%,d records/s of %d bytes, RF 3", Driver.PACED_PER_SECOND, cell.recordBytes))
                 .xAxisTitle("percentile")
-                .yAxisTitle("due to acknowledged, ms")
+                .yAxisTitle("acknowledgement latency, ms")
                 .build();
         chart.getStyler().setYAxisLogarithmic(true);
         chart.getStyler().setLegendPosition(Styler.LegendPosition.InsideNW);
@@ -92,7 +92,7 @@ final class LatencyPicture {
             return Histogram.decodeFromCompressedByteBuffer(
                     ByteBuffer.wrap(Base64.getDecoder().decode(latencies)), 0);
         } catch (DataFormatException e) {
-            throw new IllegalArgumentException("no histogram", e);
+            throw new IllegalArgumentException("invalid histogram", e);
         }
     }
 }

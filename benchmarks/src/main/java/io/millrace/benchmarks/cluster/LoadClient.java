@@ -4,45 +4,47 @@ import io.millrace.cli.load.Load;
 import java.util.List;
 import java.util.function.IntConsumer;
 
-/** One system's Java client, as a careful user of that system would set it up. */
+/** One system's Java client, configured as a careful user of that system would. */
 interface LoadClient extends AutoCloseable {
-    /** Batches of up to this size. */
+    /** The maximum batch size. */
     int BATCH_BYTES_MAX = 256 * 1024;
 
-    /** How long a batch waits for company, where throughput is wanted. */
+    /** The linger time in throughput scenarios. */
     int LINGER_MILLIS = 5;
 
-    /** What a producer may hold that is not acknowledged; the default of Kafka's and of ours. */
+    /** The limit on a producer's unacknowledged bytes, which is the default of both Kafka and Millrace. */
     int BUFFER_BYTES = 32 * 1024 * 1024;
 
-    /** What a consumer takes at a time, at most. */
+    /** The maximum number of records per poll. */
     int POLL_RECORDS_MAX = 10_000;
 
-    /** Three replicas of each partition; returns when it exists. */
+    /** Creates a topic with three replicas per partition, and waits until it exists. */
     void createTopic(String topic, int partitions) throws Exception;
 
     void deleteTopic(String topic) throws Exception;
 
     /**
-     * A producer.
+     * Creates a producer.
      *
-     * @param values of its records, one after the other
-     * @param linger whether throughput matters, and the client chooses the partitions; otherwise it is how soon a single record is
-     *     acknowledged, and they go to the partitions by turns
+     * @param values the record values, used in rotation
+     * @param linger true to optimize for throughput and let the client choose partitions; false to optimize for latency
+     *     and assign partitions round-robin
      */
     Sender sender(String topic, int partitions, List<byte[]> values, boolean linger) throws Exception;
 
     /**
-     * A consumer of all partitions from the first record on, on a thread of its own, without a group; until it is closed.
+     * Starts a consumer without a group on its own thread. It reads all partitions from the beginning until it is
+     * closed.
      *
-     * @param handler told the size of each value; one of no bytes may have been written when the topic was created
+     * @param handler receives the size of each value; an empty value may have been written when the topic was created
      */
     Receiver receive(String topic, int partitions, IntConsumer handler) throws Exception;
 
     /**
-     * A member of a group that consumes this topic, on a thread of its own; a group without positions begins with the first records.
+     * Starts a group member that consumes the topic on its own thread. A group without committed offsets starts at the
+     * beginning.
      *
-     * @param handler told the partition of each record; those of no bytes may be among them
+     * @param handler receives the partition of each record, including empty ones
      */
     Receiver receiveInGroup(String topic, String group, IntConsumer handler) throws Exception;
 
@@ -51,7 +53,11 @@ interface LoadClient extends AutoCloseable {
 
     /** A consumer. */
     interface Receiver extends AutoCloseable {
-        /** @throws IllegalStateException if it has failed */
+        /**
+         * Stops the consumer.
+         *
+         * @throws IllegalStateException if it has failed
+         */
         @Override
         void close();
     }

@@ -7,10 +7,10 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 
 /**
- * Where it was measured.
+ * The machine that the benchmark ran on.
  *
- * @param loadAverage over one, five and fifteen minutes, before the servers were started: what else runs here
- * @param diskMegabytesPerSecond before they were started, see {@link DiskProbe}
+ * @param loadAverage the 1, 5 and 15 minute load averages before the servers were started, which show other activity
+ * @param diskMegabytesPerSecond the result of {@link DiskProbe} before the servers were started
  */
 record Machine(
         String date,
@@ -20,7 +20,11 @@ record Machine(
         String java,
         String loadAverage,
         long diskMegabytesPerSecond) {
-    /** @param directory where the servers will keep their data */
+    /**
+     * Describes this machine.
+     *
+     * @param directory where the servers will keep their data
+     */
     static Machine here(Path directory) throws IOException {
         return new Machine(
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
@@ -32,7 +36,7 @@ record Machine(
                 DiskProbe.megabytesPerSecond(directory));
     }
 
-    /** That of now; empty where the system does not tell. */
+    /** Returns the current load average, or an empty string if it is unavailable. */
     static String loadAverageNow() {
         String[] fields = firstLine("/proc/loadavg").split(" ", -1);
         return fields.length < 3 ? "" : fields[0] + " " + fields[1] + " " + fields[2];

@@ -1,8 +1,8 @@
 package io.millrace.benchmarks.cluster;
 
 /**
- * One system's result of one cell.
+ * One system's result for one scenario.
  *
- * @param repetition from 0
+ * @param repetition the number of the repetition, starting at 0
  */
 record Measurement(int repetition, Cell cell, PeerSystem system, TaskResult result) {}

@@ -3,7 +3,7 @@ package io.millrace.benchmarks.cluster;
 import io.millrace.cli.load.Load;
 import java.util.List;
 
-/** What processes use while something is measured. */
+/** The resource usage of the server and client processes during a measurement. */
 final class Meter implements Load.Listener {
     private final Task task;
     private final List<Long> self = List.of(ProcessHandle.current().pid());
@@ -41,7 +41,7 @@ final class Meter implements Load.Listener {
         return server.rssBytes() / 1048576.0;
     }
 
-    /** Of all servers, from disks; what the page cache had is not counted. */
+    /** Returns the bytes that all servers read from disk, excluding page cache hits. */
     long serverReadBytes() {
         return server.readBytes();
     }

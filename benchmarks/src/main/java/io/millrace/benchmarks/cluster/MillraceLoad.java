@@ -15,12 +15,19 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.function.IntConsumer;
 
-/** Idempotent and, like Kafka's producer, with as many batches in flight as that allows: as many bytes as with the defaults. */
+/**
+ * The Millrace client. Its producer is idempotent and, like Kafka's, has as many batches in flight as idempotence
+ * allows. That is as many bytes as with the default settings.
+ */
 final class MillraceLoad implements LoadClient {
     private final Map<String, String> topicSettings;
     private final MillraceClient client;
 
-    /** @param flushed whether records are forced to disk before they are acknowledged */
+    /**
+     * Creates a client.
+     *
+     * @param flushed whether records are flushed to disk before they are acknowledged
+     */
     MillraceLoad(String bootstrap, boolean flushed) {
         topicSettings = flushed ? Map.of() : Map.of("flush.policy", "os");
         client = MillraceClient.builder()

@@ -10,13 +10,20 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The quickstart's three brokers, with its settings for brokers that share a machine ({@code bin/lib/quickstart.sh}). */
+/**
+ * The three brokers of the quickstart, with its settings for brokers that share a machine
+ * ({@code bin/lib/quickstart.sh}).
+ */
 final class MillraceServers implements Servers {
     private final Path home;
     private final Path directory;
     private final int basePort;
 
-    /** @param home of Millrace, built */
+    /**
+     * Creates the cluster without starting it.
+     *
+     * @param home the directory of a built Millrace
+     */
     MillraceServers(Path home, Path directory, int basePort) {
         this.home = home;
         this.directory = directory;

@@ -16,11 +16,11 @@ import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
 /**
- * JetStream has no partitions: a topic of twelve is twelve streams. It has no batches either; asynchronous publishing with a bound
- * on what is not acknowledged is what its documentation advises.
+ * The NATS JetStream client. JetStream has no partitions, so each partition is a separate stream. It has no batches
+ * either. Its documentation recommends asynchronous publishing with a limit on unacknowledged messages.
  */
 final class NatsLoad implements LoadClient {
-    /** Records not acknowledged. */
+    /** The maximum number of unacknowledged records. */
     private static final int PENDING_MAX = 4_096;
 
     private final Connection connection;
@@ -69,7 +69,7 @@ final class NatsLoad implements LoadClient {
         Semaphore room = new Semaphore(PENDING_MAX);
         return new Sender() {
             @Override
-            @SuppressWarnings("FutureReturnValueIgnored") // the acknowledgement is told when it completes
+            @SuppressWarnings("FutureReturnValueIgnored") // the callback reports the result
             public void send(long number, Load.Acknowledgement acknowledgement) {
                 room.acquireUninterruptibly();
                 stream.publishAsync(subjects.get((int) (number % subjects.size())), values.get((int)
@@ -93,7 +93,9 @@ final class NatsLoad implements LoadClient {
         };
     }
 
-    /** An ordered consumer of each stream: the server sends, and the client asks again for what is missing. */
+    /**
+     * Uses an ordered consumer for each stream. The server pushes messages, and the client requests missing ones again.
+     */
     @Override
     public Receiver receive(String topic, int partitions, IntConsumer handler) throws Exception {
         JetStream streams = connection.jetStream();
@@ -113,7 +115,7 @@ final class NatsLoad implements LoadClient {
 
     @Override
     public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
-        throw new UnsupportedOperationException("JetStream has no such groups");
+        throw new UnsupportedOperationException("JetStream has no consumer groups");
     }
 
     @Override

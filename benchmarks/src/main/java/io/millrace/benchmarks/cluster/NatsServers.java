@@ -8,14 +8,18 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** {@code nats-server}, as it is installed here, with JetStream. */
+/** A JetStream cluster of the locally installed {@code nats-server}. */
 final class NatsServers implements Servers {
     private final boolean flushed;
     private final Path directory;
     private final int basePort;
     private final Processes processes = new Processes();
 
-    /** @param flushed whether each record is forced to disk; from 2.10 on */
+    /**
+     * Creates the cluster without starting it.
+     *
+     * @param flushed whether each record is flushed to disk; requires version 2.10 or later
+     */
     NatsServers(boolean flushed, Path directory, int basePort) {
         this.flushed = flushed;
         this.directory = directory;
@@ -26,7 +30,7 @@ final class NatsServers implements Servers {
     public Optional<String> problem() {
         Optional<Path> program = program();
         if (program.isEmpty()) {
-            return Optional.of("there is no nats-server on the path (Debian has a package of that name)");
+            return Optional.of("nats-server is not on the PATH (Debian has a package of that name)");
         }
         try {
             Path settings = written(1);
@@ -35,11 +39,11 @@ final class NatsServers implements Servers {
                     directory.resolve("settings.out"));
             return Optional.empty();
         } catch (IOException e) {
-            return Optional.of("it refuses its settings: " + e.getMessage());
+            return Optional.of("nats-server rejects the configuration: " + e.getMessage());
         }
     }
 
-    /** Also where Debian puts it, which is not on every user's path. */
+    /** Finds the executable on the PATH or in Debian's location, which is not on every user's PATH. */
     private static Optional<Path> program() {
         return Stream.concat(
                         Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator, -1)),

@@ -1,6 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
-/** What can be measured. */
+/** The systems that can be benchmarked. */
 enum PeerSystem {
     MILLRACE(
             "millrace",
@@ -9,14 +9,14 @@ enum PeerSystem {
     MILLRACE_UNFLUSHED(
             "millrace-unflushed",
             ServersKind.MILLRACE,
-            "the same with flush.policy=os: the operating system writes to disk when it likes"),
-    KAFKA("kafka", ServersKind.KAFKA, "acks=all, idempotent; the operating system writes to disk when it likes"),
+            "the same with flush.policy=os: flushing is left to the operating system"),
+    KAFKA("kafka", ServersKind.KAFKA, "acks=all, idempotent; flushing is left to the operating system"),
     KAFKA_FLUSHED("kafka-flushed", ServersKind.KAFKA, "the same with flush.messages=1: fsync after each append"),
     NATS("nats", ServersKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes"),
     NATS_FLUSHED(
             "nats-flushed", ServersKind.NATS_FLUSHED, "the same with sync_interval: always: fsync after each write");
 
-    /** Which processes serve it: two systems may be two ways to use the same servers. */
+    /** The servers that a system uses. Two systems may share the same servers with different settings. */
     enum ServersKind {
         MILLRACE,
         KAFKA,
@@ -34,7 +34,7 @@ enum PeerSystem {
         this.durability = durability;
     }
 
-    /** With the flushing that its makers chose. */
+    /** Returns whether this is the system's default flush configuration. */
     boolean isDefault() {
         return this != MILLRACE_UNFLUSHED && this != KAFKA_FLUSHED && this != NATS_FLUSHED;
     }

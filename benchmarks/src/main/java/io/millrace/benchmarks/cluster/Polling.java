@@ -3,9 +3,9 @@ package io.millrace.benchmarks.cluster;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** A thread that asks a consumer for records until it is closed, and closes it then. */
+/** A thread that polls a consumer until it is closed, and then closes the consumer. */
 final class Polling implements LoadClient.Receiver {
-    /** Asks once, and handles what comes. */
+    /** One poll, including the processing of its records. */
     interface Poll {
         void records(Duration waitMax) throws Exception;
     }
@@ -16,7 +16,7 @@ final class Polling implements LoadClient.Receiver {
     private volatile @Nullable Exception failure;
     private volatile boolean ending;
 
-    /** Begins. */
+    /** Starts the thread. */
     Polling(AutoCloseable consumer, Poll poll) {
         thread = new Thread(() -> run(consumer, poll), "consumer");
         thread.start();

@@ -7,16 +7,16 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * What processes have used, as Linux tells it.
+ * The resource usage of processes, as reported by Linux.
  *
- * @param cpuSeconds in user and kernel mode, since they began
- * @param rssBytes in memory now; pages that several of them map count for each
- * @param readBytes from disks, since they began
+ * @param cpuSeconds the user and kernel CPU time since they started
+ * @param rssBytes the current resident memory; shared pages count once for each process
+ * @param readBytes the bytes read from disk since they started
  */
 record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
     static final ProcessUsage NONE = new ProcessUsage(0, 0, 0);
 
-    /** USER_HZ, which is 100 on every Linux of today (proc(5)). */
+    /** USER_HZ, which is 100 on all current Linux systems (proc(5)). */
     private static final double TICKS_PER_SECOND = 100;
 
     private static final int UTIME = 14;
@@ -25,7 +25,7 @@ record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
     private static final int PAGE_BYTES = 4_096;
     private static final String READ_BYTES = "read_bytes:";
 
-    /** All of them together; one that has ended is an error. */
+    /** Returns the total usage of the processes. Fails if one of them has exited. */
     static ProcessUsage of(List<Long> pids) {
         ProcessUsage sum = NONE;
         for (long pid : pids) {
@@ -36,19 +36,22 @@ record ProcessUsage(double cpuSeconds, long rssBytes, long readBytes) {
                 sum = new ProcessUsage(
                         sum.cpuSeconds + one.cpuSeconds, sum.rssBytes + one.rssBytes, sum.readBytes + one.readBytes);
             } catch (IOException e) {
-                throw new UncheckedIOException("process " + pid + " has ended", e);
+                throw new UncheckedIOException("process " + pid + " has exited", e);
             }
         }
         return sum;
     }
 
     /**
-     * @param stat a line of {@code /proc/PID/stat}: the second field is a name in parentheses, which may contain anything
-     * @param io the lines of {@code /proc/PID/io}
+     * Parses the usage of one process.
+     *
+     * @param stat the content of {@code /proc/PID/stat}; the second field is a name in parentheses, which may contain
+     *     any character
+     * @param io the content of {@code /proc/PID/io}
      */
     static ProcessUsage parse(String stat, String io) {
         String[] fields = stat.substring(stat.lastIndexOf(')') + 2).trim().split(" ", -1);
-        int skipped = 3; // fields are numbered from 1, and the third is the first here
+        int skipped = 3; // fields are numbered from 1, and the array starts at the third
         double ticks = Double.parseDouble(fields[UTIME - skipped]) + Double.parseDouble(fields[STIME - skipped]);
         long read = io.lines()
                 .filter(line -> line.startsWith(READ_BYTES))

@@ -9,7 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Processes that were started here, and are ended with it. */
+/** A set of child processes that are stopped together. */
 final class Processes implements AutoCloseable {
     private static final long STOP_SECONDS = 20;
     private static final long COMMAND_SECONDS = 600;
@@ -17,7 +17,7 @@ final class Processes implements AutoCloseable {
 
     private final List<Process> started = new ArrayList<>();
 
-    /** Its output goes to a file. */
+    /** Starts a process whose output is appended to a file. */
     synchronized void start(ProcessBuilder builder, Path output) throws IOException {
         started.add(builder.redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
@@ -28,7 +28,7 @@ final class Processes implements AutoCloseable {
         return started.stream().map(Process::pid).toList();
     }
 
-    /** Asks them to stop, and ends those that do not. */
+    /** Asks the processes to stop, and kills those that do not. */
     @Override
     public synchronized void close() {
         started.forEach(Process::destroy);
@@ -36,7 +36,7 @@ final class Processes implements AutoCloseable {
         started.clear();
     }
 
-    /** Ends it if it does not end by itself. */
+    /** Waits for a process to exit, and kills it after the timeout. */
     static void awaitEnd(Process process, long seconds) {
         boolean ended = false;
         try {
@@ -49,7 +49,11 @@ final class Processes implements AutoCloseable {
         }
     }
 
-    /** @param signal its name, without SIG */
+    /**
+     * Sends a signal to processes.
+     *
+     * @param signal the signal's name without the SIG prefix
+     */
     static void signal(String signal, List<Long> pids) throws IOException {
         List<String> command = new ArrayList<>(List.of("kill", "-" + signal));
         pids.forEach(pid -> command.add(pid.toString()));
@@ -57,9 +61,9 @@ final class Processes implements AutoCloseable {
     }
 
     /**
-     * Runs a command to its end; its output goes to a file.
+     * Runs a command to completion, with its output appended to a file.
      *
-     * @throws IOException if its exit code is not 0, with what it said last
+     * @throws IOException with the last lines of output, if the exit code is not 0
      */
     static void run(ProcessBuilder builder, Path output) throws IOException {
         Process process = builder.redirectErrorStream(true)
@@ -73,7 +77,7 @@ final class Processes implements AutoCloseable {
         }
     }
 
-    /** Of all servers, on consecutive ports of loopback. */
+    /** Returns the addresses of all servers, which are on consecutive loopback ports. */
     static String addresses(int basePort, String prefix) {
         return IntStream.range(basePort, basePort + Servers.COUNT)
                 .mapToObj(port -> prefix + "127.0.0.1:" + port)

@@ -13,9 +13,9 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.HdrHistogram.Histogram;
 
-/** One task that is about reading. */
+/** The read scenarios for one task. */
 final class ReadTasks {
-    /** Of a fan-out. */
+    /** The number of consumers in the fan-out scenario. */
     static final int CONSUMERS = 20;
 
     private static final int FAN_OUT_PART = 10;
@@ -62,7 +62,7 @@ final class ReadTasks {
         return metrics;
     }
 
-    /** @return how many records it takes */
+    /** Writes the given amount of data, and returns the number of records. */
     private int write(int megabytes) throws Exception {
         int records = (int) (megabytes * 1_000_000L / task.recordBytes());
         try (LoadClient.Sender sender =
@@ -79,7 +79,7 @@ final class ReadTasks {
         }
     }
 
-    /** @return how long it takes, in seconds, from before the consumers are made until each has handled all records */
+    /** Returns the time in seconds from before the consumers are created until each has processed all records. */
     private double readAll(int consumers, int records, Load.Listener listener) throws Exception {
         CountDownLatch left = new CountDownLatch(consumers);
         Deque<LoadClient.Receiver> open = new ArrayDeque<>();
@@ -87,7 +87,7 @@ final class ReadTasks {
         long startNanos = System.nanoTime();
         try {
             for (int i = 0; i < consumers; i++) {
-                int[] handled = new int[1]; // by one thread
+                int[] handled = new int[1]; // accessed by only one thread
                 open.push(client.receive(task.topic(), task.partitions(), bytes -> {
                     if (bytes > 0 && ++handled[0] == records) {
                         left.countDown();
@@ -95,7 +95,7 @@ final class ReadTasks {
                 }));
             }
             if (!left.await(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
-                throw new IllegalStateException("not all was read in " + PATIENCE_SECONDS + " s");
+                throw new IllegalStateException("timed out after " + PATIENCE_SECONDS + " s before all records were read");
             }
             listener.measuringEnds();
             return (System.nanoTime() - startNanos) / 1e9;
@@ -104,11 +104,14 @@ final class ReadTasks {
         }
     }
 
-    /** Tells the operating system that nobody needs these files in memory: it drops what is on disk, and maps no longer. */
+    /**
+     * Asks the operating system to drop these files from the page cache. It drops the pages that are clean and not
+     * mapped.
+     */
     private static void dropFromPageCache(Path directory) throws IOException, InterruptedException {
         new ProcessBuilder("sync").start().waitFor();
-        // Files of deleted topics may go meanwhile: what was read from disk is measured, so nothing depends on the exit
-        // code.
+        // Files of deleted topics may disappear meanwhile. The exit code is ignored, because the bytes read from disk
+        // are measured anyway.
         new ProcessBuilder(
                         "find",
                         directory.toString(),

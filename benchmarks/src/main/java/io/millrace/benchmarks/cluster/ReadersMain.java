@@ -15,26 +15,29 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Several consumers, each with connections of its own, that read a whole topic at the same time: for {@code bin/bench scenarios readers}. */
+/**
+ * Several consumers, each with connections of its own, that read a whole topic at the same time: for {@code bin/bench
+ * scenarios readers}.
+ */
 @Command(name = "readers", mixinStandardHelpOptions = true)
 public final class ReadersMain implements Callable<Integer> {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
-    @Option(names = "--bootstrap", required = true, description = "Brokers: host:port,host:port")
+    @Option(names = "--bootstrap-server", required = true, description = "Bootstrap brokers: host:port,host:port")
     private String bootstrap;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Option(names = "--topic", required = true)
     private String topic;
 
-    @Option(names = "--consumers", description = "How many. Default: 6.")
+    @Option(names = "--consumers", description = "Number of consumers. Default: 6.")
     private int consumers = 6;
 
-    @Option(names = "--records", required = true, description = "That each of them reads.")
+    @Option(names = "--records", required = true, description = "Number of records that each consumer reads.")
     private long records;
 
-    @Option(names = "--any-replica", description = "From followers; otherwise from the leaders.")
+    @Option(names = "--follower-read", description = "Read from followers instead of the leaders.")
     private boolean anyReplica;
 
     private ReadersMain() {}
@@ -43,7 +46,7 @@ public final class ReadersMain implements Callable<Integer> {
         System.exit(new CommandLine(new ReadersMain()).execute(arguments));
     }
 
-    /** Prints how many seconds it took until all had read everything. */
+    /** Prints the number of seconds until all consumers have read all records. */
     @Override
     public Integer call() throws Exception {
         ExecutorService threads = Executors.newFixedThreadPool(consumers);
@@ -69,7 +72,7 @@ public final class ReadersMain implements Callable<Integer> {
             while (read < records) {
                 int polled = consumer.poll(PATIENCE).size();
                 if (polled == 0) {
-                    throw new IllegalStateException("nothing came for " + PATIENCE + " after " + read + " records");
+                    throw new IllegalStateException("no records arrived for " + PATIENCE.toSeconds() + " s after " + read + " records");
                 }
                 read += polled;
             }

@@ -12,12 +12,12 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Members join a group and leave it while records come to all partitions in turn. Each change waits until what the one before it has moved
- * has come to rest.
+ * The rebalance scenario. Members join and leave a group while records are produced round-robin to all partitions. Each
+ * change waits until the previous rebalance has settled.
  */
 final class Rebalances {
     private static final int MEMBERS_AT_FIRST = 3;
-    /** So long must all have been even before it counts as that. */
+    /** How long the assignment must be balanced to count as stable. */
     private static final long REST_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(120);
@@ -108,7 +108,7 @@ final class Rebalances {
         restSeconds = Math.max(restSeconds, (pauses.lastMoveNanos() - from) / 1e9);
     }
 
-    /** Waits until each member has its share. */
+    /** Waits until the partitions are evenly assigned. */
     private void awaitRest(long from) {
         Set<Integer> all = new HashSet<>(members.keySet());
         while (!handovers.evenSince(Math.max(from, System.nanoTime() - REST_NANOS), all)
@@ -121,7 +121,7 @@ final class Rebalances {
         }
     }
 
-    /** Waits for so long, as long as records are sent. */
+    /** Waits for the given time, and fails early if a record fails. */
     private void look(long nanos) {
         long end = System.nanoTime() + nanos;
         for (long left = nanos; left > 0; left = end - System.nanoTime()) {

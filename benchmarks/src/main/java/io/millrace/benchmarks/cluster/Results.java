@@ -7,7 +7,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** All that was measured, and what follows from it. */
+/** All measurements, and the statistics derived from them. */
 final class Results {
     private final List<Measurement> measurements = new ArrayList<>();
 
@@ -23,7 +23,10 @@ final class Results {
         return Spread.of(List.copyOf(byRepetition(cell, metric, system).values()));
     }
 
-    /** One system by another: of each repetition that has both, so that what changes slowly on the machine cancels out. */
+    /**
+     * Returns the ratio of one system to another. It is computed per repetition, so that slow drift of the machine
+     * cancels out.
+     */
     Optional<Spread> ratio(Cell cell, Metric metric, PeerSystem system, PeerSystem by) {
         Map<Integer, Double> divisors = byRepetition(cell, metric, by);
         List<Double> ratios = new ArrayList<>();

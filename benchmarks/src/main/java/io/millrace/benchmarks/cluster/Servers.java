@@ -4,32 +4,32 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/** Three servers of one kind, each a process of its own on loopback, and what belongs to them on disk. */
+/** A cluster of three servers of one kind, each in its own process on loopback, and their data on disk. */
 interface Servers extends AutoCloseable {
     int COUNT = 3;
 
-    /** How many ports each kind may take. */
+    /** The number of ports reserved for each cluster. */
     int PORTS = 10;
 
     /**
-     * Why they cannot be started here.
+     * Checks whether the servers can be started on this machine.
      *
-     * @return empty if they can
+     * @return the reason why not, or empty if they can
      */
     Optional<String> problem();
 
-    /** Begins to start them; a topic can be created some time later. */
+    /** Starts the servers. They may need some time before a topic can be created. */
     void start() throws Exception;
 
-    /** Where clients reach them: {@code host:port}, with commas in between. */
+    /** Returns the bootstrap addresses as a comma-separated list of {@code host:port}. */
     String bootstrap();
 
     List<Long> pids();
 
-    /** What it is, with its version. */
+    /** Returns the name and version of the system. */
     String description();
 
-    /** Stops what was started. */
+    /** Stops the servers. */
     @Override
     void close() throws IOException;
 }

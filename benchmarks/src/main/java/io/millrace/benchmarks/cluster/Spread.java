@@ -3,9 +3,9 @@ package io.millrace.benchmarks.cluster;
 import java.util.List;
 import java.util.Optional;
 
-/** The middle and the ends of some values. */
+/** The median and range of some values. */
 record Spread(double median, double min, double max, int count) {
-    /** Empty if there are no values. */
+    /** Returns the summary of the values, or empty if there are none. */
     static Optional<Spread> of(List<Double> values) {
         if (values.isEmpty()) {
             return Optional.empty();

@@ -4,11 +4,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** The results as Markdown, which can be read as it is. */
+/** The results as a Markdown table that is also readable as plain text. */
 final class Table {
     private Table() {}
 
-    /** A row for each metric of each cell: medians with their range, then the first system by each other. */
+    /**
+     * Returns a table with one row for each metric of each scenario. The columns are each system's median and range,
+     * followed by the ratios of the first system to the others.
+     */
     static String of(Results results, List<Cell> cells, List<PeerSystem> systems) {
         List<List<String>> rows = new ArrayList<>();
         List<String> head = new ArrayList<>(List.of("work", "measured"));

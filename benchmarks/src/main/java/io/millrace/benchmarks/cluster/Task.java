@@ -3,15 +3,15 @@ package io.millrace.benchmarks.cluster;
 import java.util.List;
 
 /**
- * What a driver is told to do; a line of JSON on its standard input.
+ * A task for a driver, sent as one line of JSON to its standard input.
  *
- * @param topic to be created, used and deleted
- * @param kind of work
- * @param warmUpSeconds before anything is measured
- * @param seconds to measure; it has no meaning where the work is a number of records
- * @param megabytes of values to read
- * @param serverPids of the system that is measured
- * @param directory of the servers that are measured
+ * @param topic the topic to create, use and delete
+ * @param kind the type of scenario
+ * @param warmUpSeconds the warm-up before the measurement
+ * @param seconds the duration of the measurement; ignored by scenarios with a fixed number of records
+ * @param megabytes the size of the values to read
+ * @param serverPids the process ids of the measured servers
+ * @param directory the data directory of the measured servers
  */
 record Task(
         String topic,

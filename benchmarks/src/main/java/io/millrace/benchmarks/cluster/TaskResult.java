@@ -4,11 +4,11 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a driver answers; a line of JSON on its standard output.
+ * A driver's response, sent as one line of JSON on its standard output.
  *
- * @param problem why there is nothing to tell; null: there is
- * @param metrics what was measured
- * @param latencies in microseconds, as HdrHistogram encodes and compresses them, in Base64; null if the task was not about them
+ * @param problem why the task failed, or null if it succeeded
+ * @param metrics the measured values
+ * @param latencies a compressed HdrHistogram of microseconds in Base64, or null if the task measures no latencies
  */
 record TaskResult(@Nullable String problem, Map<Metric, Double> metrics, @Nullable String latencies) {
     TaskResult {

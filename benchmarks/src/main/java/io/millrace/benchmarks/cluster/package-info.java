@@ -1,22 +1,26 @@
 /**
- * Several systems side by side: {@code BenchMain} starts for each of them three server processes ({@code Servers}) and one client
- * process ({@code DriverMain}), which all live until the end, so that what the JIT compiler has learned stays. Then, by turns,
- * each system gets the same piece of work ({@code Cell}), while the others stand still (SIGSTOP).
+ * Side-by-side benchmarks of several systems. For each system, {@code BenchMain} starts three server processes
+ * ({@code ServerCluster}) and one client process ({@code DriverMain}). They all run until the end, so that JIT-compiled
+ * code stays warm. The systems then take turns running the same workload ({@code Scenario}), while the others are
+ * paused with SIGSTOP.
  *
- * <p>What is done so that the comparison is fair:
+ * <p>These measures keep the comparison fair:
  *
  * <ul>
- *   <li>Neighbours are compared with neighbours: ratios are those of one repetition, and the order changes from one to the next.
- *   <li>Before anything is measured, each system has led on each of its servers, with records of each size.
- *   <li>Each piece of work has a topic of its own, which is deleted afterwards; {@code sync} before each one, so that nobody pays for
- *       what another has left in the page cache.
- *   <li>One thread produces, in the same loop ({@code Load}), the same values, with each system's own Java client.
- *   <li>Latency counts from the time at which a record was due.
- *   <li>What is read is counted from before a consumer is made; none is in a group, so nobody waits for an assignment. "Cold" means that the
- *       operating system was told to drop the servers' files ({@code POSIX_FADV_DONTNEED}), and how much they then read from disk is told
- *       as well. What the host of a virtual disk has in its memory stays there.
- *   <li>Members of a group poll on a thread each, with the defaults of their client; Kafka's speak the protocol of KIP-848. How long a
- *       partition is paused is the time between two of its records that are handled; there is one every twelve milliseconds.
+ *   <li>Ratios are computed between adjacent runs of the same repetition, and the order of the systems changes between
+ *       repetitions.
+ *   <li>Before any measurement, each system has led on each of its servers, with records of each size.
+ *   <li>Each workload has its own topic, which is deleted afterwards. A {@code sync} runs before each one, so that no
+ *       system pays for another's dirty pages.
+ *   <li>One thread produces the same values in the same loop ({@code Load}), with each system's own Java client.
+ *   <li>Latency is measured from the time at which a record was scheduled to be sent.
+ *   <li>Read throughput is measured from before the consumer is created. Consumers are not in a group, so none waits
+ *       for an assignment. "Cold" means that the operating system was told to drop the servers' files from its cache
+ *       ({@code POSIX_FADV_DONTNEED}), and the bytes then read from disk are reported too. The host cache of a virtual
+ *       disk is not dropped.
+ *   <li>Group members each poll on their own thread, with their client's defaults. Kafka's members use the protocol of
+ *       KIP-848. The pause of a partition is the time between two of its processed records, which are produced every 12
+ *       ms.
  * </ul>
  */
 @NullMarked

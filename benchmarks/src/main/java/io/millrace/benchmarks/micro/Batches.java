@@ -12,7 +12,7 @@ final class Batches {
 
     private Batches() {}
 
-    /** As many of these values as fit into one batch. */
+    /** Returns a batch that is filled with as many of these values as fit. */
     static Bytes full(List<Bytes> values) {
         RecordBatchBuilder builder = new RecordBatchBuilder(BATCH_BYTES_MAX);
         int number = 0;
@@ -22,7 +22,7 @@ final class Batches {
         return builder.build();
     }
 
-    /** Values of this size. */
+    /** Returns random values of the given size. */
     static List<Bytes> values(int sizeBytes) {
         return Payloads.random(sizeBytes).stream().map(Bytes::wrap).toList();
     }

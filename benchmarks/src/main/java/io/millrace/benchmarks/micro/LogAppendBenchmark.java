@@ -27,7 +27,7 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
-/** Appends of one entry to a log on the disk of {@code java.io.tmpdir}; a new log for each iteration. */
+/** A benchmark of single-entry appends to a log in {@code java.io.tmpdir}. Each iteration uses a new log. */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
@@ -35,7 +35,7 @@ import org.openjdk.jmh.annotations.Warmup;
 @Measurement(iterations = 5, time = 2)
 @Fork(2)
 public class LogAppendBenchmark {
-    /** Of each entry. */
+    /** The size of each entry in bytes. */
     @Param({"1024", "262144"})
     public int entryBytes;
 
@@ -47,7 +47,7 @@ public class LogAppendBenchmark {
     @SuppressWarnings("NullAway.Init") // Set by open().
     private SegmentedLog log;
 
-    /** An empty log. */
+    /** Creates an empty log. */
     @Setup(Level.Iteration)
     public void open() throws IOException {
         payload = Payload.wrap(Batches.values(entryBytes).get(0).toByteArray());
@@ -55,20 +55,20 @@ public class LogAppendBenchmark {
         log = SegmentedLog.open(storage, LogSettings.DEFAULT, OffsetReader.withoutOffsets());
     }
 
-    /** Leaves nothing behind. */
+    /** Deletes the log. */
     @TearDown(Level.Iteration)
     public void delete() throws IOException {
         log.close();
         SegmentedLog.delete(storage);
     }
 
-    /** Written, not durable. */
+    /** Appends without an fsync. */
     @Benchmark
     public void append() throws IOException {
         log.append(List.of(new Entry(log.lastPosition().index() + 1, 1, EntryType.DATA, payload)));
     }
 
-    /** Durable. */
+    /** Appends with an fsync. */
     @Benchmark
     public LogPosition appendAndSync() throws IOException {
         append();

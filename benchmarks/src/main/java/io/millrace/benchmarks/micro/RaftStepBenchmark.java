@@ -29,7 +29,7 @@ import org.openjdk.jmh.annotations.Setup;
 import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.Warmup;
 
-/** All steps that one entry takes in a group of three, without disk and network. */
+/** A benchmark of all Raft steps for one entry in a group of three, without disk or network. */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
@@ -58,7 +58,7 @@ public class RaftStepBenchmark {
                 NOW_MILLIS);
     }
 
-    /** Member 1 leads, member 2 follows it; both have its first entry. */
+    /** Elects member 1, and makes member 2 its follower. Both have the leader's first entry. */
     @Setup
     public void elect() {
         leader = core(ONE);
@@ -74,7 +74,10 @@ public class RaftStepBenchmark {
         append(EntryType.NOOP);
     }
 
-    /** The leader: proposed, sent to both, on its own disk, acknowledged by both, thus committed. */
+    /**
+     * Measures the leader, which proposes an entry, sends it to both followers, persists it, and commits it on their
+     * acknowledgements.
+     */
     @Benchmark
     public long leaderCommits() {
         long before = leader.commitIndex();
@@ -102,7 +105,7 @@ public class RaftStepBenchmark {
         }
     }
 
-    /** The follower: received, on its disk, acknowledged. */
+    /** Measures a follower, which receives an entry, persists it and acknowledges it. */
     @Benchmark
     public Output followerAppends() {
         return append(EntryType.DATA);

@@ -19,7 +19,10 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.Warmup;
 import org.openjdk.jmh.infra.Blackhole;
 
-/** A batch of 256 KiB: what the producer, the front door, the leader and the consumer do with it. */
+/**
+ * A benchmark of the operations that the producer, the broker's validation, the leader and the consumer perform on a
+ * batch of 256 KiB.
+ */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
@@ -27,7 +30,7 @@ import org.openjdk.jmh.infra.Blackhole;
 @Measurement(iterations = 5, time = 2)
 @Fork(2)
 public class RecordBatchBenchmark {
-    /** Of each record's value. */
+    /** The size of each record's value in bytes. */
     @Param({"100", "1024"})
     public int recordBytes;
 
@@ -35,7 +38,7 @@ public class RecordBatchBenchmark {
     private Bytes batch = Bytes.EMPTY;
     private byte[] owned = {};
 
-    /** Before all else. */
+    /** Builds the batch. */
     @Setup
     public void fill() {
         values = Batches.values(recordBytes);
@@ -43,13 +46,13 @@ public class RecordBatchBenchmark {
         owned = batch.toByteArray();
     }
 
-    /** The producer. */
+    /** Builds a batch, as the producer does. */
     @Benchmark
     public Bytes build() {
         return Batches.full(values);
     }
 
-    /** The front door. */
+    /** Validates a batch, as the receiving broker does. */
     @Benchmark
     public int validate() {
         RecordBatch read = RecordBatch.at(batch, 0);
@@ -57,13 +60,13 @@ public class RecordBatchBenchmark {
         return read.recordCount();
     }
 
-    /** The leader. */
+    /** Assigns offsets, as the leader does. */
     @Benchmark
     public long assignOffsets() {
         return RecordBatches.assignOffsets(owned, 0, owned.length, 17, 3);
     }
 
-    /** The consumer. */
+    /** Decodes a batch, as the consumer does. */
     @Benchmark
     public void decode(Blackhole sink) {
         for (StoredRecord record : RecordBatch.at(batch, 0).records()) {

@@ -30,7 +30,7 @@ import org.openjdk.jmh.annotations.State;
 import org.openjdk.jmh.annotations.TearDown;
 import org.openjdk.jmh.annotations.Warmup;
 
-/** One AppendEntries message into and out of a buffer such as Artery's. */
+/** A benchmark of serializing and deserializing one AppendEntries message, with a buffer like Artery's. */
 @State(Scope.Thread)
 @BenchmarkMode(Mode.AverageTime)
 @OutputTimeUnit(TimeUnit.MICROSECONDS)
@@ -40,7 +40,7 @@ import org.openjdk.jmh.annotations.Warmup;
 public class SerializerBenchmark {
     private static final int FRAME_BYTES = 4 << 20;
 
-    /** Of its only entry. */
+    /** The size of the message's only entry in bytes. */
     @Param({"1024", "262144"})
     public int entryBytes;
 
@@ -57,7 +57,7 @@ public class SerializerBenchmark {
     @SuppressWarnings("NullAway.Init") // Set by start().
     private PeerMessage message;
 
-    /** An actor system, since references to actors are written too. */
+    /** Starts an actor system, which is needed to serialize actor references. */
     @Setup
     public void start() {
         system = ActorSystem.create(
@@ -75,20 +75,20 @@ public class SerializerBenchmark {
         in.flip();
     }
 
-    /** Of its threads. */
+    /** Terminates the actor system. */
     @TearDown
     public void stop() {
         system.terminate();
     }
 
-    /** The leader. */
+    /** Serializes the message, as the leader does. */
     @Benchmark
     public ByteBuffer write() {
         serializer.toBinary(message, out.clear());
         return out;
     }
 
-    /** The follower. */
+    /** Deserializes the message, as a follower does. */
     @Benchmark
     public Object read() throws NotSerializableException {
         return serializer.fromBinary(in.rewind(), manifest);

@@ -1,6 +1,6 @@
 /**
- * Micro-benchmarks of what every record passes: {@code bin/bench micro}, with the options of JMH ({@code -h}); {@code bin/bench micro
- * -prof gc RaftStep} also tells what is allocated.
+ * Microbenchmarks of the code that every record passes through. Run them with {@code bin/bench micro}, which accepts
+ * JMH's options ({@code -h}). For example, {@code bin/bench micro -prof gc RaftStep} also reports allocations.
  */
 @NullMarked
 package io.millrace.benchmarks.micro;

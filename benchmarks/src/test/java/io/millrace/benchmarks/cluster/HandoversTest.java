@@ -17,17 +17,17 @@ class HandoversTest {
     }
 
     @Test
-    void tellsPartitionsThatStayedFromThoseThatMoved() {
-        handled(0, 1, 0, 10, 20, 50, 60); // 30 ms, though it stayed
+    void distinguishesRetainedFromMovedPartitions() {
+        handled(0, 1, 0, 10, 20, 50, 60); // a 30 ms pause without a move
         handled(1, 1, 5, 15);
-        handled(1, 2, 55, 95); // moved: 40 ms; and what was slow afterwards is no hand-over
+        handled(1, 2, 55, 95); // a 40 ms pause for the move; the later gap is not part of it
 
         assertThat(handovers.between(0, 100 * MS)).isEqualTo(new Handovers.Pauses(30, 40, 1, 55 * MS));
         assertThat(handovers.between(52 * MS, 54 * MS)).isEqualTo(new Handovers.Pauses(0, 0, 0, 52 * MS));
     }
 
     @Test
-    void aPauseCountsWhenItEnds() {
+    void pauseCountsInIntervalWhereItEnds() {
         handled(0, 1, 10, 100);
 
         assertThat(handovers.between(50 * MS, 99 * MS).keptMillis()).isZero();
@@ -35,16 +35,16 @@ class HandoversTest {
     }
 
     @Test
-    void isEvenWhenEachMemberHasItsShareAndNobodyElseHandlesAnything() {
+    void balancedOnlyIfMembersHaveEqualSharesAndNoOtherOwners() {
         handled(0, 1, 10, 20);
         handled(1, 1, 10);
         assertThat(handovers.evenSince(10 * MS, Set.of(1))).isTrue();
         assertThat(handovers.evenSince(10 * MS, Set.of(1, 2))).isFalse();
-        assertThat(handovers.evenSince(15 * MS, Set.of(1))).isFalse(); // nothing of partition 1
+        assertThat(handovers.evenSince(15 * MS, Set.of(1))).isFalse(); // no record of partition 1
 
         handled(1, 2, 20);
         assertThat(handovers.evenSince(15 * MS, Set.of(1, 2))).isTrue();
-        assertThat(handovers.evenSince(10 * MS, Set.of(1, 2))).isFalse(); // partition 1 has moved since
-        assertThat(handovers.evenSince(15 * MS, Set.of(1))).isFalse(); // 2 has left
+        assertThat(handovers.evenSince(10 * MS, Set.of(1, 2))).isFalse(); // partition 1 has moved since then
+        assertThat(handovers.evenSince(15 * MS, Set.of(1))).isFalse(); // member 2 is not in the group
     }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class LatencyPictureTest {
     @Test
-    void drawsALineForEachSystemThatWasMeasured(@TempDir Path directory) throws IOException {
+    void drawsLineForEachMeasuredSystem(@TempDir Path directory) throws IOException {
         Histogram histogram = new Histogram(3);
         for (int i = 1; i <= 1_000; i++) {
             histogram.recordValue(i * 10L);
@@ -32,14 +32,14 @@ class LatencyPictureTest {
     }
 
     @Test
-    void nothingIsDrawnOfNothing(@TempDir Path directory) throws IOException {
+    void writesNoFileWithoutMeasurements(@TempDir Path directory) throws IOException {
         Path file = directory.resolve("latency.png");
         LatencyPicture.write(new Results(), Cell.LATENCY, List.of(PeerSystem.KAFKA), file);
         assertThat(file).doesNotExist();
     }
 
     @Test
-    void theAxisIsNamedByPercentiles() {
+    void axisIsLabeledWithPercentiles() {
         assertThat(List.of(0.0, 1.0, 2.0, 3.0, 4.0).stream().map(LatencyPicture::percentile))
                 .containsExactly("0 %", "90 %", "99 %", "99.9 %", "99.99 %");
     }

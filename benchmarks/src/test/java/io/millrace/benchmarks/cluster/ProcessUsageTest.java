@@ -6,7 +6,7 @@ import org.junit.jupiter.api.Test;
 
 class ProcessUsageTest {
     @Test
-    void aLineOfProcIsReadWhateverTheProcessIsCalled() {
+    void statLineIsParsedWithAnyProcessName() {
         ProcessUsage usage = ProcessUsage.parse(
                 "4711 (a) b (c) S 1 4711 4711 0 -1 4194560 12 0 0 0 250 150 7 8 20 0 31 0 99"
                         + " 1000000 2560 18446744073709551615 1 1 0\n",

@@ -15,7 +15,7 @@ class ResultsTest {
     }
 
     @Test
-    void ratiosAreThoseOfNeighboursNotOfMedians() {
+    void ratiosAreComputedPerRepetition() {
         add(0, PeerSystem.MILLRACE, 100);
         add(0, PeerSystem.KAFKA, 50);
         add(1, PeerSystem.MILLRACE, 10); // the machine is busy
@@ -29,7 +29,7 @@ class ResultsTest {
     }
 
     @Test
-    void whatFailedIsNotCounted() {
+    void failedMeasurementsAreIgnored() {
         add(0, PeerSystem.MILLRACE, 100);
         results.add(new Measurement(0, Cell.KIB_1P, PeerSystem.KAFKA, TaskResult.failed("no")));
         add(1, PeerSystem.MILLRACE, 200);
@@ -41,12 +41,12 @@ class ResultsTest {
     }
 
     @Test
-    void theMedianOfAnEvenNumberLiesBetweenTheTwoInTheMiddle() {
+    void medianOfEvenCountIsMeanOfMiddleValues() {
         assertThat(Spread.of(List.of(9.0, 1.0, 2.0, 4.0))).contains(new Spread(3, 1, 9, 4));
     }
 
     @Test
-    void theTableHasARowForEachMetricAndAColumnForEachRatio() {
+    void tableHasRowPerMetricAndColumnPerRatio() {
         add(0, PeerSystem.MILLRACE, 1_500);
         add(0, PeerSystem.KAFKA, 1_000);
         String table = Table.of(

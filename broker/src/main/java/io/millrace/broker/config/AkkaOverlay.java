@@ -8,8 +8,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What Akka must be told that follows from the broker's own settings: addresses, roles, directories. It wins over everything
- * else, since two places for one thing would be one too many.
+ * The Akka settings that are derived from the broker's own: addresses, roles and directories. They override all other
+ * sources, so that each value is configured in only one place.
  */
 final class AkkaOverlay {
     static final String ORIGIN = "derived from millrace's settings";

@@ -18,24 +18,25 @@ import java.util.OptionalInt;
 import java.util.Set;
 
 /**
- * Everything an operator has decided, valid as a whole. The meaning of each is in {@code reference.conf}.
+ * The validated settings of a broker. {@code reference.conf} documents each of them.
  *
- * @param rack what fails together with this broker
- * @param capacity how much it can carry beside others
- * @param diskReserve kept free
- * @param decompressedBytesMax of the records of the compressed batches of one request
- * @param scrubBytesPerSecond 0: never
- * @param scrubRest before each round
- * @param cache of recent entries
- * @param retention of topics that have none of their own
+ * @param rack the broker's failure domain
+ * @param capacity the broker's capacity relative to other brokers
+ * @param diskReserve the disk space to keep free
+ * @param decompressedBytesMax the limit on the decompressed size of all compressed batches in one request
+ * @param scrubBytesPerSecond the scrub rate; 0 disables scrubbing
+ * @param scrubInterval the pause before each scrub pass
+ * @param cache the limits of the cache of recent log entries
+ * @param retention the default for topics that set no retention
  * @param topicDefaults copied into the settings of topics that are created through this broker
- * @param groupOffsetsRetention for which groups without members are remembered
- * @param cleanupInterval from one application of retention to the next
- * @param leaders how they are spread over the brokers
- * @param followerRead whether replicas here that do not lead answer reads that allow it
- * @param metricsTopicsMax that have series of their own in the metrics
- * @param moveBytesPerSecond that leaders here send to members that catch up, all together; 0: no limit
- * @param akka all that Akka reads, derived from these settings where it must be
+ * @param groupOffsetsRetention how long groups without members are kept
+ * @param cleanupInterval the interval between retention checks
+ * @param leaderBalance the settings of leader balancing
+ * @param followerRead whether local followers serve reads that opt in
+ * @param metricsTopicsMax the maximum number of topics with their own metric series
+ * @param reassignmentBytesPerSecond the total rate at which local leaders send to replicas that are catching up; 0 for
+ *     no limit
+ * @param akka the complete configuration for Akka, including the derived values
  */
 public record BrokerSettings(
         int brokerId,
@@ -69,29 +70,35 @@ public record BrokerSettings(
         long moveBytesPerSecond,
         Config akka) {
 
-    /** Whether this broker will open the port, though the system may give it out as free before. */
+    /**
+     * Returns whether this broker will bind the port. Until it does, the operating system may hand the port out as a
+     * free one.
+     */
     public boolean needsPort(int port) {
         return port == cluster.bind().port()
                 || port == frontDoor.address().port()
                 || port == http.address().port();
     }
 
-    /** What a line of the log is. */
+    /** The format of log lines. */
     public enum LogFormat {
         TEXT,
         JSON
     }
 
     /**
-     * @param address where other brokers reach this one
-     * @param bind where it listens for them; the same, unless something forwards from there to here
-     * @param replicationPort where other brokers bring Raft's messages; 0: any that is free
-     * @param bindReplicationPort where it listens for these, at the host of {@code bind}
-     * @param seeds HTTP addresses of the brokers that know, or found, the cluster; empty: this one, unless DNS names them
-     * @param seedsDns where DNS has these addresses, instead of {@code seeds}
+     * The settings for communication between brokers.
+     *
+     * @param address the address at which other brokers reach this one
+     * @param bind the address to listen on; differs from {@code address} only behind port forwarding
+     * @param replicationPort the port to which other brokers send Raft messages; 0 for any free port
+     * @param bindReplicationPort the port to listen on for Raft messages, on the host of {@code bind}
+     * @param seeds the HTTP addresses of brokers that know or bootstrap the cluster; if empty and {@code seedsDns} is
+     *     not set, only this broker
+     * @param seedsDns the DNS name that lists the seeds, as an alternative to {@code seeds}
      * @param metadataVoters the initial voters, if this broker bootstraps a cluster
      * @param bootstrapDelay how long a new broker looks for an existing cluster before it may bootstrap one
-     * @param metadataLogBytesMax with more, the metadata's log is shortened
+     * @param metadataLogBytesMax the size above which the metadata log is truncated
      */
     public record Cluster(
             String name,
@@ -111,32 +118,38 @@ public record BrokerSettings(
     }
 
     /**
-     * What DNS is asked for.
+     * The DNS query that discovers seeds.
      *
-     * @param port of all brokers that the name has addresses of; empty: its service records have ports
+     * @param port the HTTP port of all brokers behind the name; if empty, the ports come from SRV records
      */
     public record SeedsDns(String name, OptionalInt port) {}
 
     /**
-     * @param reportInterval from one report of load to the controller to the next
-     * @param cycleInterval from one look of the controller to the next
-     * @param balancer empty: leaders are moved only for who asks
+     * The settings of leader balancing.
+     *
+     * @param reportInterval the interval between load reports to the controller
+     * @param cycleInterval the interval between the controller's balancing cycles
+     * @param balancer empty if leaders are transferred only on request
      */
     public record Leaders(Duration reportInterval, Duration cycleInterval, Optional<BalancerSettings> balancer) {}
 
     /**
-     * @param advertised where other brokers, and people, are told to look
-     * @param allowsChanges whether anything can be changed over it
+     * The settings of the HTTP listener.
+     *
+     * @param advertised the address that is published to other brokers and operators
+     * @param allowsChanges whether the API accepts modifying requests
      */
     public record Http(HostPort address, HostPort advertised, boolean allowsChanges) {}
 
     /**
-     * @param advertised where clients are told to connect to
-     * @param linkPort where clients produce and fetch without HTTP/2; 0: any that is free
-     * @param advertisedLinkPort the port that is mapped to {@code linkPort}; 0 if it is the same
-     * @param pendingBytesMax of requests taken and not answered
-     * @param connectionBytesMax of produce requests of one connection
-     * @param answerBytesMax of answers to fetches
+     * The settings of the client listeners.
+     *
+     * @param advertised the address that is published to clients
+     * @param nativePort the port of the native protocol, for producing and fetching without HTTP/2; 0 for any free port
+     * @param advertisedNativePort the port that is mapped to {@code nativePort}; 0 if it is the same
+     * @param pendingBytesMax the limit on the total size of requests in flight
+     * @param connectionBytesMax the limit on the size of one connection's produce requests in flight
+     * @param responseBytesMax the limit on the total size of buffered responses
      */
     public record FrontDoor(
             HostPort address,

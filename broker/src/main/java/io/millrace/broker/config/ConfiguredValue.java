@@ -11,42 +11,42 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * One setting as it holds, and who said so.
+ * The effective value of a setting and its origin.
  *
- * @param value text, a number, a truth value or a list
- * @param where more exactly: file and line, variable, key, whose
+ * @param value a string, number, boolean or list
+ * @param location the exact origin: file and line, environment variable, command line key, or scope of a dynamic setting
  */
-public record ConfiguredValue(String key, Object value, Origin origin, Optional<String> where) {
-    /** Nothing of Millrace's own is secret; a library's setting may be. */
+public record ConfiguredValue(String key, Object value, Origin origin, Optional<String> location) {
+    /** Matches keys whose values are hidden. Millrace has no secret settings of its own, but libraries may. */
     private static final Pattern SECRET = Pattern.compile(".*(password|secret|passphrase|credential|api-key|token).*");
 
-    /** The later ones win. */
+    /** The sources of a value, in order of increasing precedence. */
     public enum Origin {
         DEFAULT,
         FILE,
         ENVIRONMENT,
         COMMAND_LINE,
-        /** Changed while brokers run, for this one or all. */
+        /** Set at runtime, for this broker or all brokers. */
         DYNAMIC,
-        /** Follows from other settings, and cannot be set. */
+        /** Derived from other settings; cannot be set directly. */
         DERIVED
     }
 
-    /** All of ours, and of the libraries' those that somebody has set; by key. */
+    /** Returns all Millrace settings and the explicitly configured library settings, sorted by key. */
     public static List<ConfiguredValue> allOf(Config config) {
         return config.entrySet().stream()
                 .map(ConfiguredValue::of)
                 .filter(setting -> setting.key().startsWith("millrace.")
                         || setting.origin() == Origin.FILE
                         || (setting.origin() == Origin.COMMAND_LINE
-                                && setting.where()
+                                && setting.location()
                                         .filter(w -> w.startsWith("-D"))
                                         .isPresent()))
                 .sorted(Comparator.comparing(ConfiguredValue::key))
                 .toList();
     }
 
-    /** Whether it can be changed without a restart. */
+    /** Returns whether the setting can be changed without a restart. */
     public boolean isLive() {
         return LiveSettings.isLive(key);
     }
@@ -78,7 +78,10 @@ public record ConfiguredValue(String key, Object value, Origin origin, Optional<
                         key, value, Origin.FILE, Optional.of(origin.filename() + ":" + origin.lineNumber()));
     }
 
-    /** A file of the operator's is read as a file, by its name; ours are resources. */
+    /**
+     * Returns whether a value is a built-in default. The operator's file has a file name, whereas the defaults are
+     * class path resources.
+     */
     private static boolean isBuiltIn(ConfigOrigin origin) {
         return origin.filename() == null || origin.filename().endsWith("reference.conf");
     }

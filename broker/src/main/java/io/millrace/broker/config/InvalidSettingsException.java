@@ -2,7 +2,7 @@ package io.millrace.broker.config;
 
 import java.util.List;
 
-/** The configuration cannot be used. Has every mistake, each as a sentence with the key and where the value is from. */
+/** An exception for an invalid configuration. It lists all errors, each with the key and the origin of the value. */
 public final class InvalidSettingsException extends RuntimeException {
     private final transient List<String> problems;
 

@@ -19,19 +19,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The settings of a broker as they hold now: those that it was started with and, over them, those that the cluster's metadata has for
- * it. Whoever goes by a setting that can be changed asks each time, so that nobody has to be told. For any thread.
+ * The current settings of a broker: its startup settings, overridden by the dynamic settings in the cluster metadata.
+ * Users of a dynamic setting read it on every use, so no change notifications are needed. Thread-safe.
  */
 public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfiguration {
     private static final Logger LOG = LoggerFactory.getLogger(LiveSettings.class);
     private static final String ROOT = "millrace";
-    /** How the origin of a value begins. */
+    /** The prefix of a dynamic value's origin description. */
     static final String ORIGIN = "dynamic, for ";
 
-    /** By their keys below {@link #ROOT}; all others hold from one start to the next. */
+    /** The keys of the dynamic settings, relative to {@link #ROOT}. All other settings need a restart. */
     private static final NavigableSet<String> LIVE = new TreeSet<>(Set.of(
             "capacity-percent",
-            "client.answer-bytes",
+            "client.response-memory",
             "client.connection-bytes",
             "client.pending-bytes",
             "client.pending-requests",
@@ -43,29 +43,29 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
             "follower-read",
             "leader-balance.cycle-interval",
             "leader-balance.enabled",
-            "leader-balance.moves-per-cycle",
+            "leader-balance.transfers-per-cycle",
             "leader-balance.settle-time",
-            "leader-balance.stay-time",
+            "leader-balance.cooldown",
             "leader-balance.threshold-percent",
             "max-message-size",
             "max-storage-size",
-            "move-throttle",
-            "moves-per-broker",
+            "reassignment.throttle",
+            "reassignment.max-per-broker",
             "partition.producer-expiry",
             "replica-rebalance",
             "replica-replacement-delay",
             "retention-time"));
 
-    /** Of those, what the controller goes by. */
+    /** The dynamic settings that the controller uses. */
     private static final Set<String> OF_CONTROLLER = Set.of(
             "cluster.quorum-size",
             "leader-balance.cycle-interval",
             "leader-balance.enabled",
-            "leader-balance.moves-per-cycle",
+            "leader-balance.transfers-per-cycle",
             "leader-balance.settle-time",
-            "leader-balance.stay-time",
+            "leader-balance.cooldown",
             "leader-balance.threshold-percent",
-            "moves-per-broker",
+            "reassignment.max-per-broker",
             "replica-rebalance",
             "replica-replacement-delay");
 
@@ -75,7 +75,11 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     private final Supplier<DynamicSettings> metadata;
     private volatile State state;
 
-    /** @param metadata those that the broker knows of now; the same object for as long as they are the same */
+    /**
+     * Creates the view.
+     *
+     * @param metadata supplies the current dynamic settings, as the same instance for as long as they are unchanged
+     */
     public LiveSettings(BrokerSettings started, Supplier<DynamicSettings> metadata) {
         this.started = started;
         this.metadata = metadata;
@@ -83,7 +87,8 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     }
 
     @Override
-    @SuppressWarnings("ReferenceEquality") // Cheap, for each request; if it is not the same, it is compared.
+    // A cheap check for every request. Different instances are then compared by value.
+    @SuppressWarnings("ReferenceEquality")
     public BrokerSettings get() {
         DynamicSettings given = metadata.get();
         State known = state;
@@ -98,17 +103,20 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
         if (!now.equals(before)) {
             try {
                 settings = SettingsReader.read(over(given), List.of());
-                LOG.info("Settings that were changed while brokers run are now {}", now);
+                LOG.info("Dynamic settings changed to {}", now);
             } catch (InvalidSettingsException e) {
-                // Its own configuration file may not go with them. Better those that it had than none.
-                LOG.error("Cannot take the settings {}, and keeps those that it has: {}", now, e.getMessage());
+                // They may conflict with this broker's configuration file. Keep the previous settings.
+                LOG.error("Cannot apply the dynamic settings {}; keeping the previous settings: {}", now, e.getMessage());
             }
         }
         state = new State(given, settings);
         return settings;
     }
 
-    /** Those of names that this version knows to change: a newer one may have set others. */
+    /**
+     * Applies the dynamic settings to the startup configuration. Ignores keys that are not dynamic in this version,
+     * because a newer version may have set them.
+     */
     private Config over(DynamicSettings given) {
         return config(given.givenTo(OptionalInt.of(started.brokerId())), "broker " + started.brokerId())
                 .withFallback(config(given.givenTo(OptionalInt.empty()), "all brokers"))
@@ -125,17 +133,17 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
                 ORIGIN + whose);
     }
 
-    /** Whether a setting can be changed while the broker runs; with its whole key. */
+    /** Returns whether the setting with this full key can be changed at runtime. */
     static boolean isLive(String key) {
         return key.startsWith(ROOT + ".") && LIVE.contains(key.substring(ROOT.length() + 1));
     }
 
-    /** The key of a setting below {@code millrace}, however it was written. */
+    /** Returns the key relative to {@code millrace}. The name may have that prefix or not. */
     public static String keyOf(String name) {
         return name.startsWith(ROOT + ".") ? name.substring(ROOT.length() + 1) : name;
     }
 
-    // ---------------------------------------------------------------------------------------------- for the controller
+    // BrokerConfiguration, used by the controller.
 
     @Override
     public ControllerSettings controller() {
@@ -155,11 +163,8 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
                 .anyMatch(setting -> setting.getKey().equals(name));
         return Optional.of(
                 exists
-                        ? name + " holds from one start of a broker to the next: set " + key
-                                + " in its configuration file, as " + SettingsLoader.variableOf(key) + " or as -D" + key
-                                + ", and start it again"
-                        : "there is no setting " + name + " of brokers; those that can be changed while they run are "
-                                + String.join(", ", LIVE));
+                        ? name + " cannot be changed at runtime: set " + key + " in the configuration file, as " + SettingsLoader.variableOf(key) + " or as -D" + key + ", and restart the broker"
+                        : "unknown broker setting " + name + "; the dynamic settings are " + String.join(", ", LIVE));
     }
 
     @Override

@@ -26,17 +26,15 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 
-/**
- * Lays the sources of settings over each other, and refuses what none of them can mean: unknown keys, unreadable files.
- */
+/** The loader that merges the sources of settings, and rejects unknown keys and unreadable files. */
 public final class SettingsLoader {
     private static final String ROOT = "millrace";
     private static final String ENVIRONMENT_PREFIX = "MILLRACE_";
-    /** How origins of values begin, before the variable or the key. */
+    /** The prefixes of origin descriptions. They are followed by the variable name or the key. */
     static final String ORIGIN_ENVIRONMENT = "environment variable ";
 
     static final String ORIGIN_COMMAND_LINE = "-D";
-    /** Variables of that prefix that are no settings: those of the launcher ({@code bin/millrace}) and of the client. */
+    /** Variables with the Millrace prefix that belong to the launcher ({@code bin/millrace}) or the client. */
     private static final Pattern NOT_A_SETTING =
             Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*)");
 
@@ -44,11 +42,11 @@ public final class SettingsLoader {
 
     private final List<String> problems = new ArrayList<>();
     private final Config reference = ConfigFactory.defaultReference();
-    /** All leaves below {@code millrace}, by key, with their defaults. */
+    /** The default value of every setting under {@code millrace}, by key. */
     private final Map<String, ConfigValue> known = new TreeMap<>();
 
     private SettingsLoader() {
-        // Not from the resolved reference, in which system properties add keys and replace lists by strings.
+        // Use the unresolved reference. In the resolved one, system properties add keys and replace lists with strings.
         ConfigFactory.defaultReferenceUnresolved()
                 .withOnlyPath(ROOT)
                 .resolve()
@@ -58,12 +56,12 @@ public final class SettingsLoader {
     }
 
     /**
-     * Reads and checks everything.
+     * Loads and validates the settings.
      *
-     * @param file of {@code --config}
-     * @param environment all variables; only those of ours are looked at
-     * @param overrides of {@code -Dkey=value}
-     * @throws InvalidSettingsException with every mistake
+     * @param file the file given with {@code --config}
+     * @param environment all environment variables; only those with the Millrace prefix are used
+     * @param overrides the {@code -Dkey=value} options
+     * @throws InvalidSettingsException with all errors
      */
     public static BrokerSettings load(
             Optional<Path> file, Map<String, String> environment, Map<String, String> overrides) {
@@ -72,7 +70,7 @@ public final class SettingsLoader {
         return SettingsReader.read(merged, loader.problems);
     }
 
-    /** Those of the JVM's own system properties that are settings, as {@code java -Dmillrace.x=y} gives them. */
+    /** Returns the JVM system properties that are settings, as in {@code java -Dmillrace.x=y}. */
     public static Map<String, String> ofSystemProperties(Properties properties) {
         Map<String, String> ours = new TreeMap<>();
         for (String name : properties.stringPropertyNames()) {
@@ -108,14 +106,14 @@ public final class SettingsLoader {
         return ConfigFactory.parseMap(
                 Map.of(
                         "millrace.client.pending-bytes", heapBytes / 8,
-                        "millrace.client.answer-bytes", heapBytes / 8,
+                        "millrace.client.response-memory", heapBytes / 8,
                         "millrace.client.connection-bytes", heapBytes / 16),
                 "default for a heap of " + ByteSize.text(heapBytes));
     }
 
     /**
-     * Our modules' {@code reference.conf} once more, over those of the libraries: they change some of Akka's defaults, and among
-     * files of that name the order on the class path would decide who wins.
+     * Returns the {@code reference.conf} files of Millrace's own modules, to be applied over those of the libraries.
+     * They override some Akka defaults, and otherwise the class path order would decide which value wins.
      */
     private Config ownReferences() {
         Config own = ConfigFactory.empty();
@@ -147,7 +145,7 @@ public final class SettingsLoader {
         }
     }
 
-    /** Of the file: everything below {@code millrace} must be known, everything else must be a library's. */
+    /** Checks the keys of the configuration file. Each must be a known Millrace setting or belong to a library. */
     private void checkKeys(Config config) {
         config.root().forEach((root, value) -> {
             if (root.equals(ROOT)) {
@@ -160,7 +158,7 @@ public final class SettingsLoader {
 
     private void checkBelow(String key, ConfigValue value) {
         if (known.containsKey(key)) {
-            return; // Of the right type or not: the reader says so.
+            return; // SettingsReader checks the type.
         }
         boolean isSection = known.keySet().stream().anyMatch(k -> k.startsWith(key + "."));
         if (value.valueType() == ConfigValueType.OBJECT && (isSection || hasEntries(value))) {
@@ -219,7 +217,7 @@ public final class SettingsLoader {
         return dot > 0 && reference.root().containsKey(key.substring(0, dot));
     }
 
-    /** Text for a setting that is a list is {@code a,b,c} or {@code [a, b, c]}; everything else stays text. */
+    /** Parses {@code a,b,c} or {@code [a, b, c]} if the setting is a list. All other values remain strings. */
     private static ConfigValue parse(
             @org.jspecify.annotations.Nullable ConfigValue example, String text, String origin) {
         if (!(example instanceof ConfigList)) {
@@ -247,7 +245,7 @@ public final class SettingsLoader {
     }
 
     private static String didYouMean(String given, Iterable<String> candidates) {
-        // A key without its section, or with another one, is the most common slip; then misspelling.
+        // The most common errors are a missing or wrong section, and then typos.
         String lastPart = given.substring(given.lastIndexOf('.') + 1);
         TreeSet<String> sameName = new TreeSet<>();
         Optional<String> nearest = Optional.empty();
@@ -268,7 +266,7 @@ public final class SettingsLoader {
         return sameName.isEmpty() ? "" : ": did you mean " + String.join(" or ", sameName) + "?";
     }
 
-    /** Levenshtein's. */
+    /** Returns the Levenshtein distance. */
     private static int distance(String a, String b) {
         int[] row = new int[b.length() + 1];
         for (int j = 0; j <= b.length(); j++) {

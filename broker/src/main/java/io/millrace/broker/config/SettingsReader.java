@@ -31,19 +31,19 @@ import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 
 /**
- * Turns one {@link Config} into {@link BrokerSettings}. A value that is wrong is noted, replaced by something harmless, and
- * reading goes on: the operator hears of all mistakes in one go.
+ * The converter from a {@link Config} to {@link BrokerSettings}. It records each invalid value, substitutes a safe one
+ * and continues, so that the operator sees all errors at once.
  */
 final class SettingsReader {
     private static final int KIB = 1024;
     private static final int MIB = 1024 * KIB;
-    /** What a frame between brokers holds beside the records: the envelope, the entry's header, term, indexes. */
+    /** The space in an inter-broker frame that is not records: envelope, entry header, term and indexes. */
     private static final int FRAME_OVERHEAD = 64 * KIB;
 
     private static final Duration RETENTION_MAX = Duration.ofDays(100 * 365);
     private static final int BROKER_ID_MAX = 1_000_000;
     private static final String HOST_RULE = "a host is an IP address or a name of letters, digits, hyphens and dots";
-    /** Then a broker counts as not reporting: some are late. */
+    /** The number of report intervals after which a broker's load report is stale. Reports may arrive late. */
     private static final int REPORTS_MISSED_MAX = 4;
 
     private final Config all;
@@ -74,7 +74,7 @@ final class SettingsReader {
         check(
                 requestBytesMax >= messageBytesMax,
                 "max-request-size",
-                "is smaller than millrace.max-message-size, so that such a message could never be sent");
+                "is smaller than millrace.max-message-size, so a message of that size could never be sent");
         long frameBytes = akkaBytes("akka.remote.artery.advanced.maximum-frame-size");
         check(
                 requestBytesMax + FRAME_OVERHEAD <= frameBytes,
@@ -85,7 +85,7 @@ final class SettingsReader {
         BrokerSettings.FrontDoor frontDoor = frontDoor(requestBytesMax);
         HostPort httpAddress = hostPort("http");
         BrokerSettings.Http http =
-                new BrokerSettings.Http(httpAddress, advertised("http", httpAddress), flag("http.allow-changes"));
+                new BrokerSettings.Http(httpAddress, advertised("http", httpAddress), !flag("http.read-only"));
         cluster.seedsDns().ifPresent(dns -> checkIsFound(dns, http.advertised().port()));
         checkPortsDiffer(cluster.bind(), frontDoor.address(), httpAddress);
         Path dataDir = path("data-dir").orElseGet(() -> {
@@ -99,7 +99,7 @@ final class SettingsReader {
                 dataDir,
                 new DiskReserve(bytesBetween("disk-reserve", 0, 1L << 60)),
                 bytesBetween("scrub-rate", 0, 1L << 40),
-                durationBetween("scrub-rest", Duration.ofMillis(1), Duration.ofDays(365)),
+                durationBetween("scrub-interval", Duration.ofMillis(1), Duration.ofDays(365)),
                 path("log-file"),
                 logFormat(),
                 cluster,
@@ -128,7 +128,7 @@ final class SettingsReader {
                 durationBetween("shutdown-timeout", Duration.ofSeconds(1), Duration.ofMinutes(10)),
                 new ControllerSettings.Moves(
                         ControllerSettings.DEFAULT.moves().lookEvery(),
-                        intBetween("moves-per-broker", 1, 1_000),
+                        intBetween("reassignment.max-per-broker", 1, 1_000),
                         durationBetween("replica-replacement-delay", Duration.ofSeconds(1), Duration.ofDays(365)),
                         isAutomatic("replica-rebalance"),
                         quorumSize()),
@@ -144,17 +144,17 @@ final class SettingsReader {
     }
 
     private long moveThrottle() {
-        long bytesPerSecond = bytesBetween("move-throttle", 0, 1L << 40);
+        long bytesPerSecond = bytesBetween("reassignment.throttle", 0, 1L << 40);
         check(
                 bytesPerSecond == 0 || bytesPerSecond >= MIB,
-                "move-throttle",
-                "is 0 (no limit), or at least 1 MiB: with less, nobody would ever catch up");
+                "reassignment.throttle",
+                "must be 0 (no limit) or at least 1 MiB, or new replicas might never catch up");
         return bytesPerSecond;
     }
 
     private boolean isAutomatic(String key) {
         String mode = string(key);
-        check(mode.equals("offer") || mode.equals("auto"), key, "is offer or auto, not '" + mode + "'");
+        check(mode.equals("manual") || mode.equals("auto"), key, "is '" + mode + "', but must be manual or auto");
         return mode.equals("auto");
     }
 
@@ -164,10 +164,10 @@ final class SettingsReader {
         Duration cycle = durationBetween("leader-balance.cycle-interval", Duration.ofMillis(100), Duration.ofHours(1));
         BalancerSettings balancer = new BalancerSettings(
                 intBetween("leader-balance.threshold-percent", 1, 1_000) / 100.0,
-                intBetween("leader-balance.moves-per-cycle", 1, 10_000),
+                intBetween("leader-balance.transfers-per-cycle", 1, 10_000),
                 durationBetween("leader-balance.settle-time", Duration.ZERO, Duration.ofDays(1))
                         .toMillis(),
-                durationBetween("leader-balance.stay-time", Duration.ZERO, Duration.ofDays(1))
+                durationBetween("leader-balance.cooldown", Duration.ZERO, Duration.ofDays(1))
                         .toMillis(),
                 REPORTS_MISSED_MAX * report.toMillis());
         return new BrokerSettings.Leaders(
@@ -190,7 +190,7 @@ final class SettingsReader {
         check(
                 seeds.isEmpty() || seedsDns.isEmpty(),
                 "cluster.seeds-dns",
-                "is set, and millrace.cluster.seeds too: brokers are found by a name or by a list, so leave one of them empty");
+                "cannot be combined with millrace.cluster.seeds; leave one of them empty");
         List<String> votersGiven = list("cluster.metadata-voters");
         Set<Integer> voters = new TreeSet<>();
         for (String text : votersGiven) {
@@ -199,28 +199,26 @@ final class SettingsReader {
                 check(
                         voter >= 0 && voter <= BROKER_ID_MAX,
                         "cluster.metadata-voters",
-                        "has " + voter + ", which is not a broker's id");
+                        "contains " + voter + ", which is not a valid broker id");
                 voters.add(voter);
             } catch (NumberFormatException e) {
-                problem("cluster.metadata-voters", "has '" + text + "', which is not a broker's id");
+                problem("cluster.metadata-voters", "contains '" + text + "', which is not a valid broker id");
             }
         }
         check(
                 votersGiven.size() % 2 == 1 && votersGiven.size() <= 5,
                 "cluster.metadata-voters",
-                "must name 1, 3 or 5 brokers, not " + votersGiven.size());
-        check(voters.size() == votersGiven.size(), "cluster.metadata-voters", "names a broker twice");
+                "must list 1, 3 or 5 brokers, not " + votersGiven.size());
+        check(voters.size() == votersGiven.size(), "cluster.metadata-voters", "lists a broker twice");
         check(
                 !knowsItself || !seeds.isEmpty() || seedsDns.isPresent() || voters.contains(brokerId),
                 "cluster.seeds",
-                "is empty, so broker " + brokerId
-                        + " would be a cluster of its own, but it is not among the metadata-voters " + voters);
+                "is empty, so broker " + brokerId + " would bootstrap its own cluster, but it is not among the metadata-voters " + voters);
         HostPort address = hostPort("cluster");
         check(
                 !HostPort.isWildcard(address.host()),
                 "cluster.host",
-                "is " + address.host()
-                        + ", which no other broker can connect to: put that into millrace.cluster.bind-host, and name this machine here");
+                "is " + address.host() + ", which other brokers cannot connect to; use this machine's address here," + " and the wildcard in millrace.cluster.bind-host");
         String bindHost = host("cluster.bind-host");
         int bindPort = intBetween("cluster.bind-port", 0, 65_535);
         HostPort bind =
@@ -252,18 +250,20 @@ final class SettingsReader {
         check(
                 named.isPresent(),
                 "cluster.seeds-dns",
-                "is '" + text + "', which is neither name:port nor a name alone; " + HOST_RULE);
+                "is '" + text + "', which is neither name:port nor a name; " + HOST_RULE);
         return named.map(found -> new BrokerSettings.SeedsDns(found.host(), OptionalInt.of(found.port())));
     }
 
-    /** A broker that is at another port is never found, and a voter that is not found does not count. */
+    /**
+     * Checks that DNS discovery can find this broker. A broker on another port is never found, and then does not count
+     * as a voter.
+     */
     private void checkIsFound(BrokerSettings.SeedsDns dns, int httpPort) {
         int port = dns.port().orElse(httpPort);
         check(
                 port == httpPort,
                 "cluster.seeds-dns",
-                "looks for brokers at port " + port + ", but the advertised millrace.http.port is " + httpPort
-                        + ": an address in DNS has no port, so all brokers must have the same");
+                "uses port " + port + ", but the advertised millrace.http.port is " + httpPort + "; DNS address records have no port, so all brokers must use the same one");
     }
 
     private HostPort advertised(String section, HostPort address) {
@@ -272,8 +272,7 @@ final class SettingsReader {
         check(
                 !HostPort.isWildcard(host),
                 section + (given.isEmpty() ? ".host" : ".advertised-host"),
-                "is " + host + ", which nobody else can connect to: name this machine in millrace." + section
-                        + ".advertised-host");
+                "is " + host + ", which other machines cannot connect to; set millrace." + section + ".advertised-host to this machine's address");
         int port = intBetween(section + ".advertised-port", 0, 65_535);
         return new HostPort(host, port == 0 ? address.port() : port);
     }
@@ -291,14 +290,14 @@ final class SettingsReader {
         check(pendingBytes >= requestBytesMax, "client.pending-bytes", "is less than millrace.max-request-size");
         long connectionBytes = bytesBetween("client.connection-bytes", KIB, 1L << 40);
         check(connectionBytes >= requestBytesMax, "client.connection-bytes", "is less than millrace.max-request-size");
-        long answerBytes = bytesBetween("client.answer-bytes", KIB, 1L << 40);
-        check(answerBytes >= requestBytesMax, "client.answer-bytes", "is less than millrace.max-request-size");
-        int linkPort = intBetween("client.link-port", 0, 65_535);
-        int advertisedLinkPort = intBetween("client.advertised-link-port", 0, 65_535);
+        long answerBytes = bytesBetween("client.response-memory", KIB, 1L << 40);
+        check(answerBytes >= requestBytesMax, "client.response-memory", "is less than millrace.max-request-size");
+        int linkPort = intBetween("client.native-port", 0, 65_535);
+        int advertisedLinkPort = intBetween("client.advertised-native-port", 0, 65_535);
         check(
                 advertisedLinkPort == 0 || linkPort != 0,
-                "client.advertised-link-port",
-                "is set, but millrace.client.link-port is 0 (any free port): set it to the port that is mapped");
+                "client.advertised-native-port",
+                "is set, but millrace.client.native-port is 0 (any free port): set it to the port that is mapped");
         return new BrokerSettings.FrontDoor(
                 address,
                 advertised("client", address),
@@ -306,7 +305,7 @@ final class SettingsReader {
                 advertisedLinkPort,
                 timeout,
                 timeoutMax,
-                intBetween("client.stream-parallelism", 1, 100_000),
+                intBetween("client.max-in-flight-requests", 1, 100_000),
                 pendingBytes,
                 connectionBytes,
                 answerBytes,
@@ -328,13 +327,13 @@ final class SettingsReader {
         int messages = intBetween("raft.inflight-messages", 1, 100_000);
         long quiesce = durationBetween("raft.quiesce-after", Duration.ZERO, Duration.ofDays(36_500))
                 .toMillis();
-        long patience = durationBetween("raft.patience", Duration.ZERO, Duration.ofMinutes(5))
+        long patience = durationBetween("raft.leader-silence-timeout", Duration.ZERO, Duration.ofMinutes(5))
                 .toMillis();
         boolean ordered = heartbeat < electionMin && electionMin <= electionMax;
         check(
                 ordered,
                 "raft.election-timeout-min",
-                "must be more than millrace.raft.heartbeat-interval and at most millrace.raft.election-timeout-max");
+                "must be greater than millrace.raft.heartbeat-interval and at most" + " millrace.raft.election-timeout-max");
         check(
                 append + FRAME_OVERHEAD <= frameBytes,
                 "raft.append-size",
@@ -366,7 +365,7 @@ final class SettingsReader {
                 queue,
                 proposal,
                 intBetween("partition.proposals-inflight", 1, 10_000),
-                intBetween("partition.waiting-fetches", 1, 10_000_000),
+                intBetween("partition.max-delayed-fetches", 1, 10_000_000),
                 fetch,
                 durationBetween("partition.producer-expiry", Duration.ofMinutes(1), Duration.ofDays(3_650))
                         .toMillis(),
@@ -377,7 +376,7 @@ final class SettingsReader {
 
     private BrokerSettings.LogFormat logFormat() {
         String format = string("log-format");
-        check(Set.of("text", "json").contains(format), "log-format", "is '" + format + "', not text or json");
+        check(Set.of("text", "json").contains(format), "log-format", "is '" + format + "', but must be text or json");
         return format.equals("json") ? BrokerSettings.LogFormat.JSON : BrokerSettings.LogFormat.TEXT;
     }
 
@@ -401,8 +400,8 @@ final class SettingsReader {
     private void checkPortsDiffer(HostPort cluster, HostPort client, HostPort http) {
         Set<HostPort> seen = new HashSet<>();
         seen.add(cluster);
-        check(seen.add(client), "client.port", "is " + client + ", which is millrace.cluster's too");
-        check(seen.add(http), "http.port", "is " + http + ", which is another setting's too");
+        check(seen.add(client), "client.port", "is " + client + ", which millrace.cluster already uses");
+        check(seen.add(http), "http.port", "is " + http + ", which another setting already uses");
     }
 
     private HostPort hostPort(String section) {
@@ -460,13 +459,13 @@ final class SettingsReader {
 
     private int intBetween(String key, int min, int max) {
         int value = value(key, Config::getInt, min);
-        check(value >= min && value <= max, key, "is " + value + ", not between " + min + " and " + max);
+        check(value >= min && value <= max, key, "is " + value + ", but must be between " + min + " and " + max);
         return Math.min(Math.max(value, min), max);
     }
 
     private long bytesBetween(String key, long min, long max) {
         long value = value(key, Config::getBytes, min);
-        check(value >= min && value <= max, key, "is " + value + " bytes, not between " + min + " and " + max);
+        check(value >= min && value <= max, key, "is " + value + " bytes, but must be between " + min + " and " + max);
         return Math.min(Math.max(value, min), max);
     }
 
@@ -475,7 +474,7 @@ final class SettingsReader {
         check(
                 value.compareTo(min) >= 0 && value.compareTo(max) <= 0,
                 key,
-                "is " + value.toMillis() + " ms, not between " + min.toMillis() + " and " + max.toMillis());
+                "is " + value.toMillis() + " ms, but must be between " + min.toMillis() + " and " + max.toMillis());
         return value.compareTo(min) < 0 ? min : value.compareTo(max) > 0 ? max : value;
     }
 
@@ -497,7 +496,7 @@ final class SettingsReader {
         }
     }
 
-    /** Without the origin that the library puts first, since we name it ourselves. */
+    /** Returns the exception's message without the leading origin, which {@code problem} adds itself. */
     private static String reasonIn(ConfigException e) {
         String message = String.valueOf(e.getMessage());
         String origin = e.origin() == null ? "" : e.origin().description() + ": ";

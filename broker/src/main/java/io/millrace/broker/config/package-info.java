@@ -1,18 +1,19 @@
 /**
- * What an operator may set, from text to checked values.
+ * Loading and validation of the broker's settings.
  *
  * <pre>
  *  reference.conf  &lt;  --config FILE  &lt;  environment  &lt;  -Dkey=value
- *        └───────────────┴── SettingsLoader ──┴──────────────┘
- *                                │ one Config, each value knowing where it is from
- *                          SettingsReader: checks each, collects every mistake
- *                                │
- *                          BrokerSettings: immutable, valid          AkkaOverlay: what follows from them for Akka
+ *        │
+ *  SettingsLoader   merges the sources into one Config that tracks each value's origin
+ *        │
+ *  SettingsReader   validates each value and collects all errors
+ *        │
+ *  BrokerSettings   immutable and valid; AkkaOverlay derives Akka's settings from it
  * </pre>
  *
- * <p>{@code LiveSettings} lays over that what is changed while brokers run, and reads it again in the same way.
+ * <p>{@code LiveSettings} applies the dynamic settings on top and validates the result in the same way.
  *
- * <p>Nothing is accepted and ignored: a key that {@code reference.conf} does not have is a mistake.
+ * <p>No setting is silently ignored. A key that is not in {@code reference.conf} is an error.
  */
 @NullMarked
 package io.millrace.broker.config;

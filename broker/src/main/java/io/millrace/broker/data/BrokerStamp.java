@@ -10,11 +10,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * The contents of {@code broker.json}, which records the owner of a data directory.
  *
- * @param formatVersion of the directory's layout
- * @param directoryId random; a broker that returns with another id has lost its data
+ * @param formatVersion the version of the directory layout
+ * @param directoryId a random id; a broker that returns with another id has lost its data
  * @param configuredVoters the last accepted value of {@code cluster.metadata-voters}
  * @param cluster null until the broker has bootstrapped or found a cluster
- * @param registeredAt a metadata log index at which the directory was registered and held no replica yet; null until then
+ * @param registeredAt a metadata log index at which the directory was registered and held no replica yet; null until
+ *     then
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 record BrokerStamp(

@@ -9,15 +9,15 @@ import java.util.TreeSet;
  *
  * @param clusterId a random UUID
  * @param initialVoters the first configuration of the metadata Raft group
- * @param founderDirectoryIds the data directories of the initial voters that took part in the bootstrap. Only these may
+ * @param bootstrapDirectoryIds the data directories of the initial voters that took part in the bootstrap. Only these may
  *     vote with an empty log; any other directory might replace one that has voted before (compare KIP-853)
  */
-public record ClusterIdentity(String clusterId, Set<Integer> initialVoters, Set<String> founderDirectoryIds) {
+public record ClusterIdentity(String clusterId, Set<Integer> initialVoters, Set<String> bootstrapDirectoryIds) {
     public ClusterIdentity {
         if (clusterId.isBlank() || initialVoters.isEmpty()) {
             throw new IllegalArgumentException("a cluster needs an id and at least one initial voter");
         }
         initialVoters = Collections.unmodifiableSet(new TreeSet<>(initialVoters));
-        founderDirectoryIds = Collections.unmodifiableSet(new TreeSet<>(founderDirectoryIds));
+        bootstrapDirectoryIds = Collections.unmodifiableSet(new TreeSet<>(bootstrapDirectoryIds));
     }
 }

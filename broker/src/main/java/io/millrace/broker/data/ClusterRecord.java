@@ -1,4 +1,4 @@
 package io.millrace.broker.data;
 
-/** What a data directory records about the cluster that it belongs to. */
+/** The identity and cached membership of the cluster that a data directory belongs to. */
 public record ClusterRecord(ClusterIdentity identity, KnownMembers members) {}

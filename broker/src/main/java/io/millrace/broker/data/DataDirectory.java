@@ -27,11 +27,11 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A data directory that this process, and no other, uses until it is closed.
+ * A data directory that this process uses exclusively until it is closed.
  *
- * <p>The lock is the operating system's and ends with the process, however that ends; the number in {@code lock} only says
- * whom to look for. Files: {@code lock}, {@code broker.json}, and below {@code replicas}, {@code journal},
- * {@code snapshots} and {@code native} what others keep here.
+ * <p>The lock is an operating system lock, so it is released however the process ends. The process id in {@code lock}
+ * serves only for error messages. The directory contains {@code lock} and {@code broker.json}, and the subdirectories
+ * {@code replicas}, {@code journal}, {@code snapshots} and {@code native}, which other components manage.
  */
 public final class DataDirectory implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper()
@@ -50,10 +50,10 @@ public final class DataDirectory implements AutoCloseable {
     }
 
     /**
-     * Creates the directory if it is not there, locks it, and makes sure that it is this broker's.
+     * Creates the directory if necessary, locks it, and checks that it belongs to this broker.
      *
-     * @throws RefusedException if another process has locked it, or it cannot be used
-     * @throws InvalidSettingsException if the settings contradict what the directory records
+     * @throws RefusedException if another process has locked the directory, or it cannot be used
+     * @throws InvalidSettingsException if the settings conflict with what the directory records
      */
     public static DataDirectory open(BrokerSettings settings) {
         Path path = settings.dataDir();
@@ -99,37 +99,40 @@ public final class DataDirectory implements AutoCloseable {
         return path;
     }
 
-    /** Where replicas have their logs. */
+    /** Returns the parent directory of the replica logs. */
     public Path replicas() {
         return path.resolve("replicas");
     }
 
-    /** Where native libraries are unpacked to. */
+    /** Returns the directory into which native libraries are unpacked. */
     public Path nativeLibraries() {
         return path.resolve("native");
     }
 
-    /** Random, made with the directory. */
+    /** Returns the random id that was generated when the directory was created. */
     public String directoryId() {
         return stamp.directoryId();
     }
 
-    /** The cluster that this directory belongs to; empty until the broker has bootstrapped or found one. */
+    /** Returns the cluster that this directory belongs to, or empty until the broker has bootstrapped or found one. */
     public Optional<ClusterRecord> cluster() {
         return Optional.ofNullable(stamp.cluster());
     }
 
-    /** The id of {@link #cluster()}. */
+    /** Returns the id of {@link #cluster()}. */
     public Optional<String> clusterId() {
         return cluster().map(cluster -> cluster.identity().clusterId());
     }
 
-    /** Whether the controller has registered this directory, so that it may hold replicas. */
+    /** Returns whether the controller has registered this directory, so that it may hold replicas. */
     public boolean isRegistered() {
         return stamp.registeredAt() != null;
     }
 
-    /** Topics with a larger id were made when this directory was there already; of older ones it has lost all that it lacks. */
+    /**
+     * Returns the metadata log index of the registration, or 0. Topics with a larger id were created after this
+     * directory. A missing replica of an older topic counts as lost data.
+     */
     public long registeredAt() {
         Long index = stamp.registeredAt();
         return index == null ? 0 : index;
@@ -182,7 +185,7 @@ public final class DataDirectory implements AutoCloseable {
         stamp = next;
     }
 
-    /** Gives the directory free for others. */
+    /** Releases the lock. */
     @Override
     public void close() {
         closeQuietly(lockChannel);
@@ -204,10 +207,7 @@ public final class DataDirectory implements AutoCloseable {
         try {
             FileLock lock = tryLock(channel);
             if (lock == null) {
-                throw new RefusedException("the data directory " + path.toAbsolutePath()
-                        + " is in use by another broker"
-                        + pidIn(channel).map(pid -> " (process " + pid + ")").orElse("")
-                        + ": two processes must never share one; stop that one, or set millrace.data-dir");
+                throw new RefusedException("the data directory " + path.toAbsolutePath() + " is in use by another broker" + pidIn(channel).map(pid -> " (process " + pid + ")").orElse("") + "; stop that broker, or change millrace.data-dir");
             }
             channel.truncate(0);
             channel.write(ByteBuffer.wrap((ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII)));
@@ -223,7 +223,7 @@ public final class DataDirectory implements AutoCloseable {
         try {
             return channel.tryLock();
         } catch (OverlappingFileLockException e) {
-            return null; // By this very process.
+            return null; // This process already holds the lock.
         }
     }
 
@@ -292,7 +292,7 @@ public final class DataDirectory implements AutoCloseable {
         return conflicts;
     }
 
-    /** All or nothing, also if the machine dies meanwhile. */
+    /** Replaces {@code broker.json} atomically and durably. */
     private static void write(Path path, BrokerStamp stamp) throws IOException {
         Path temporary = path.resolve("broker.json.tmp");
         try (FileChannel channel = FileChannel.open(
@@ -320,7 +320,7 @@ public final class DataDirectory implements AutoCloseable {
             try {
                 channel.close();
             } catch (IOException e) {
-                // Nothing depends on it: the lock ends with the process at the latest.
+                // Harmless, because the lock is released when the process ends.
             }
         }
     }

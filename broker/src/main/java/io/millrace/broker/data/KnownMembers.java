@@ -9,8 +9,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * A cached copy of the cluster's membership. A starting broker uses it to find its peers before it can read the metadata
- * log. It may be out of date, so Raft never counts votes by it.
+ * A cached copy of the cluster's membership. A starting broker uses it to find its peers before it can read the
+ * metadata log. It may be out of date, so Raft never counts votes by it.
  *
  * @param metadataIndex a metadata log index at which this copy was current; a higher index is a newer copy
  * @param voters the metadata voters
@@ -25,7 +25,7 @@ public record KnownMembers(
         httpEndpoints = Collections.unmodifiableMap(new TreeMap<>(httpEndpoints));
     }
 
-    /** The membership according to this metadata. */
+    /** Returns the membership according to this metadata. */
     public static KnownMembers of(ClusterMetadata metadata) {
         Map<Integer, Endpoint> endpoints = new TreeMap<>();
         metadata.brokers().forEach((id, broker) -> endpoints.put(id, broker.http()));
@@ -36,14 +36,14 @@ public record KnownMembers(
                 endpoints);
     }
 
-    /** The ids of all registered brokers and voters. */
+    /** Returns the ids of all registered brokers and voters. */
     public Set<Integer> brokerIds() {
         Set<Integer> ids = new TreeSet<>(httpEndpoints.keySet());
         ids.addAll(voters);
         return ids;
     }
 
-    /** Whether this copy is newer than {@code other} and lists something different. */
+    /** Returns whether this copy is newer than {@code other} and has different contents. */
     boolean supersedes(KnownMembers other) {
         return metadataIndex > other.metadataIndex
                 && !equals(new KnownMembers(metadataIndex, other.voters, other.targetVoters, other.httpEndpoints));

@@ -1,6 +1,9 @@
 package io.millrace.broker.data;
 
-/** The broker must not start, for a reason that the message tells the operator in full. Exit code 1. */
+/**
+ * An exception that prevents the broker from starting, with exit code 1. The message is a complete explanation for the
+ * operator.
+ */
 public final class RefusedException extends RuntimeException {
     public RefusedException(String message) {
         super(message, null, false, false);

@@ -2,16 +2,20 @@ package io.millrace.broker.disk;
 
 import io.millrace.partition.replica.DiskSpace;
 
-/** What was found when somebody last looked at the disk. For any thread. */
+/** The result of the latest disk space check. Thread-safe. */
 public final class DiskReport {
-    /** @param freeBytes that this process may use; negative while nobody has looked */
+    /**
+     * The state of the disk.
+     *
+     * @param freeBytes the bytes available to this process; negative before the first check
+     */
     public record State(DiskSpace space, long freeBytes) {
         public boolean isKnown() {
             return freeBytes >= 0;
         }
     }
 
-    private volatile State state = new State(DiskSpace.AMPLE, -1);
+    private volatile State state = new State(DiskSpace.NORMAL, -1);
 
     public State state() {
         return state;

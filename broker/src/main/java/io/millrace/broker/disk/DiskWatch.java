@@ -11,19 +11,21 @@ import io.millrace.protocol.ByteSize;
 import java.io.IOException;
 import java.time.Duration;
 
-/** Looks at the free space again and again, and logs one line for each change of what it means. May block: asks the file system. */
+/**
+ * An actor that checks the free disk space periodically and logs each change of state. It may block on the file system.
+ */
 public final class DiskWatch extends AbstractBehavior<DiskWatch.Command> {
-    /** In this time a fast disk can take about a quarter of the default reserve. */
+    /** The check interval. In this time a fast disk can fill about a quarter of the default reserve. */
     private static final Duration EVERY = Duration.ofMillis(250);
 
     public sealed interface Command {}
 
-    /** For tests, and the timer. */
+    /** Triggers a check. Sent by the timer and by tests. */
     enum Look implements Command {
         INSTANCE
     }
 
-    /** Asks the file system. */
+    /** The source of the number of free bytes. */
     public interface FreeBytes {
         long get() throws IOException;
     }
@@ -63,9 +65,9 @@ public final class DiskWatch extends AbstractBehavior<DiskWatch.Command> {
         } catch (IOException e) {
             if (!lookedInVain) {
                 lookedInVain = true;
-                getContext().getLog().warn("Cannot tell how much room there is on the disk: {}", e.toString());
+                getContext().getLog().warn("Cannot determine the free disk space: {}", e.toString());
             }
-            return this; // nothing is known to have changed; a disk that is gone shows by its writes
+            return this; // keep the last state; a failed disk is detected by its writes
         }
         lookedInVain = false;
         DiskSpace before = report.space();
@@ -78,19 +80,19 @@ public final class DiskWatch extends AbstractBehavior<DiskWatch.Command> {
     }
 
     private void say(DiskSpace now, long free) {
-        String figures = ByteSize.text(free) + " are free, millrace.disk-reserve is " + ByteSize.text(reserve.bytes());
+        String figures = ByteSize.text(free) + " free, millrace.disk-reserve is " + ByteSize.text(reserve.bytes());
         switch (now) {
-            case AMPLE -> getContext().getLog().info("The disk has room again: {}", figures);
+            case NORMAL -> getContext().getLog().info("The disk has enough free space again: {}", figures);
             case LOW ->
                 getContext()
                         .getLog()
                         .error(
-                                "The disk is nearly full: leaders here take no more records, fetches go on: {}",
+                                "The disk is nearly full; leaders on this broker reject writes but still serve fetches: {}",
                                 figures);
             case EXHAUSTED ->
                 getContext()
                         .getLog()
-                        .error("The disk is full: no replica here takes more records, fetches go on: {}", figures);
+                        .error("The disk is full; all replicas on this broker reject writes but still serve fetches: {}", figures);
         }
     }
 }

@@ -12,7 +12,7 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Waits until a full disk has room again, for a broker that cannot run without writing. Blocks. */
+/** Blocking waits for free disk space, for a broker that cannot run without writing. */
 public final class RoomOnDisk {
     private static final Logger LOG = LoggerFactory.getLogger(RoomOnDisk.class);
     private static final Duration PAUSE_MIN = Duration.ofSeconds(1);
@@ -20,18 +20,24 @@ public final class RoomOnDisk {
 
     private RoomOnDisk() {}
 
-    /** Before a start: returns at once if a journal can be opened there; else says so, and waits as {@link #await} does. */
+    /**
+     * Returns immediately if there is enough space to open a journal. Otherwise logs an error and waits like
+     * {@link #await}.
+     */
     public static void awaitStart(Path directory, DiskReserve reserve) throws InterruptedException {
         if (!hasRoom(directory, JournalRoom.BYTES_MIN)) {
             LOG.error(
-                    "The disk of {} is full, and a broker cannot start without writing: it starts when more than {} are free",
+                    "The disk of {} is full; the broker will start when more than {} are free",
                     directory.toAbsolutePath().normalize(),
                     ByteSize.text(bytesAwaited(reserve)));
             await(directory, reserve);
         }
     }
 
-    /** Returns once more than the reserve is free, and what a journal needs; also without a reserve, it does not look at once. */
+    /**
+     * Waits until the free space exceeds both the reserve and the journal's minimum. Always pauses before the first
+     * check.
+     */
     public static void await(Path directory, DiskReserve reserve) throws InterruptedException {
         Duration pause = PAUSE_MIN;
         do {
@@ -47,15 +53,16 @@ public final class RoomOnDisk {
     private static boolean hasRoom(Path directory, long bytes) {
         Path made = directory.toAbsolutePath();
         while (!Files.exists(made) && made.getParent() != null) {
-            made = made.getParent(); // a first start
+            made = made.getParent(); // the directory does not exist before the first start
         }
         try {
             FileStore store = Files.getFileStore(made);
-            // A read-only file system may report no free space. Waiting does not help, and the start names the cause.
+            // A read-only file system may report no free space. Waiting does not help, and the startup reports the
+            // cause.
             return store.getUsableSpace() > bytes || store.isReadOnly();
         } catch (IOException e) {
-            LOG.warn("Cannot tell how much room there is on the disk: {}", e.toString());
-            return true; // the start will tell what is wrong
+            LOG.warn("Cannot determine the free disk space: {}", e.toString());
+            return true; // the startup will report the cause
         }
     }
 }

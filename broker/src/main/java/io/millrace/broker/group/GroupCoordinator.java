@@ -38,17 +38,20 @@ import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The coordinator of the groups of one partition of {@code __groups}, on the broker that leads it, for one term of Raft.
+ * The coordinator for the groups of one {@code __groups} partition. It runs on the partition's leader, for one Raft
+ * term.
  *
  * <pre>
- *  loading ── reads the partition up to its end ──▶ serving ── a write that fails: throws its state away ──▶ loading
+ *  loading ── end of log reached ──▶ serving ── write failed, state discarded ──▶ loading
  *
- *   command ─▶ GroupMachine ─▶ facts ─▶ waiting ─▶ one write at a time, of all that wait ─▶ committed ─▶ replies
+ *  command ─▶ GroupStateMachine ─▶ records ─▶ write queue ─▶ one batch in flight ─▶ commit ─▶ responses
  * </pre>
  *
- * <p>It takes the place of its partition in the directory of leaders: requests for the group reach it on the way of all requests, and whatever is
- * not for it goes on to the partition. It writes for its term only: what is decided by a coordinator that is deposed is
- * never committed after its successor has read the log.
+ * <p>The coordinator replaces its partition in the leader directory. Group requests therefore reach it through the
+ * normal routing, and it forwards all other requests to the partition.
+ *
+ * <p>Its writes are fenced by its term. The decisions of a deposed coordinator are never committed after its successor
+ * has loaded the log.
  */
 final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
     private static final int READ_BYTES = 1 << 20;
@@ -56,7 +59,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
     private static final int CHECKPOINT_PIECE_BYTES = 100 << 10;
     private static final Duration RETRY_AFTER = Duration.ofMillis(100);
     private static final long NOWHERE = -1;
-    /** Perhaps it is yet to be. The router knows what may be asked once more. */
+    /** The response for a write that may still be committed. The router decides whether the request can be retried. */
     private static final LongFunction<PartitionReply> NOT_COMMITTED = PartitionReply.OutcomeUnknown::new;
 
     private record Partition(PartitionReply reply) implements ReplicaMessage {}
@@ -78,10 +81,10 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
     private record Waiting(PartitionCommand.Coordinate request, long epoch) {}
 
     /**
-     * What waits for its commit.
+     * Records and callbacks that wait for a commit.
      *
-     * @param whenCommitted hears the offset where that was written; it means something if there are facts only
-     * @param whenNot hears how to tell
+     * @param onCommit receives the base offset of the write, which is meaningful only if there are records
+     * @param onFailure receives a factory for the error response
      */
     private record Decided(
             List<Bytes> facts, LongConsumer whenCommitted, Consumer<LongFunction<PartitionReply>> whenNot) {}
@@ -115,11 +118,11 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
     private long timerAtMillis = Long.MAX_VALUE;
 
     /**
-     * Stops when its partition leads no longer.
+     * Creates the behavior. It stops when the partition loses leadership.
      *
-     * @param replica that leads in this term
-     * @param partition the way to it
-     * @param whenReady to be run when requests may come
+     * @param replica the replica that leads in this term
+     * @param partition the actor of that replica
+     * @param whenReady run when the coordinator can serve requests
      */
     static Behavior<ReplicaMessage> create(
             ReplicaId replica,
@@ -168,7 +171,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
                 .build();
     }
 
-    /** Reads of the internal topic, and questions about its partition. */
+    /** Forwards reads of the internal topic and other partition commands. */
     private Behavior<ReplicaMessage> onOther(PartitionCommand command) {
         partition.tell(command);
         return this;
@@ -177,19 +180,19 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
     private Behavior<ReplicaMessage> onPartition(Partition message) {
         PartitionReply reply = message.reply();
         if (reply.requestId() != lastRequest) {
-            return this; // of what was begun before it began anew
+            return this; // a response to a request from before the reload
         }
         return machine == null ? onLoaded(reply) : onWritten(reply);
     }
 
-    // -------------------------------------------------------------------------------------------------------- loading
+    // Loading.
 
     private void load() {
         forget();
         partition.tell(new PartitionCommand.GetOffsets(++lastRequest, replies));
     }
 
-    /** All that it knows: it is to be read again. */
+    /** Discards all state, so that it must be loaded from the log again. */
     private void forget() {
         machine = null;
         table = new GroupTable();
@@ -213,15 +216,15 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
             try {
                 loadedTo = GroupLog.decode(fetched.batches(), loadedTo, table::apply);
             } catch (RuntimeException e) {
-                getContext().getLog().error("The log of {} cannot be read: its groups cannot be served", replica, e);
+                getContext().getLog().error("Cannot read the log of {}; its groups are unavailable", replica, e);
                 return this;
             }
             sinceCheckpointBytes += fetched.batches().sizeBytes();
         } else if (reply instanceof PartitionReply.NotLeader) {
             return Behaviors.stopped();
         } else {
-            // It is busy, a read failed, or the log was trimmed meanwhile. One that has failed for good
-            // leads no more, and then this coordinator is stopped.
+            // The partition is busy, a read failed, or the log was truncated meanwhile. A replica that has failed
+            // permanently loses leadership, which stops this coordinator.
             forget();
             timers.startSingleTimer(Load.INSTANCE, RETRY_AFTER);
             return this;
@@ -246,7 +249,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
                 .getLog()
                 .atInfo()
                 .addKeyValue("term", term)
-                .log("Coordinates {} groups of {} in term {}", table.groups().size(), replica, term);
+                .log("Loaded {} groups from {} in term {}", table.groups().size(), replica, term);
         write(loaded.topicsChanged(Topics.of(known.metadata()), now).facts());
         whenReady.run();
     }
@@ -264,7 +267,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
         return this;
     }
 
-    // ------------------------------------------------------------------------------------------------------- requests
+    // Requests.
 
     private Behavior<ReplicaMessage> onCoordinate(PartitionCommand.Coordinate request) {
         if (machine == null) {
@@ -275,10 +278,10 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
         try {
             command = GroupJson.decodeCommand(request.request());
         } catch (IllegalArgumentException e) {
-            getContext().getLog().warn("A request for groups that this version does not know", e);
+            getContext().getLog().warn("Received a group request that this version cannot decode", e);
             answer(
                     request,
-                    new GroupReply.Refused(new Failure.InvalidRequest("request", "the coordinator knows none such")));
+                    new GroupReply.Refused(new Failure.InvalidRequest("request", "is not supported by the coordinator")));
             return this;
         }
         GroupMachine.Decision decision =
@@ -288,18 +291,22 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
             Waiter member = new Waiter(heartbeat.group(), heartbeat.memberId());
             Optional<Waiting> earlier = noLongerWaiting(member);
             write(decision.facts());
-            earlier.ifPresent(waited -> whenAllIsCommitted(waited.request(), reply)); // of two the later waits
+            // only the member's latest heartbeat is delayed
+            earlier.ifPresent(waited -> whenAllIsCommitted(waited.request(), reply));
             if (!waits(member, heartbeat.epoch(), request, reply)) {
                 whenAllIsCommitted(request, reply);
             }
-        } else { // an old heartbeat that comes late is refused, and says nothing of the one that waits
+        } else { // a stale heartbeat is rejected without affecting the delayed one
             write(decision.facts());
             whenAllIsCommitted(request, reply);
         }
         return this;
     }
 
-    /** Whether there is nothing new for this member, and it does not mind waiting until there is. */
+    /**
+     * Delays the response to a heartbeat if nothing has changed and the member is willing to wait. Returns whether it
+     * did.
+     */
     private boolean waits(Waiter member, long epoch, PartitionCommand.Coordinate request, GroupReply reply) {
         if (request.maxWaitMillis() <= 0
                 || !(reply instanceof GroupReply.Assigned assigned)
@@ -344,12 +351,12 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
         request.replyTo().tell(new PartitionReply.NotLeader(request.requestId(), OptionalInt.empty()));
     }
 
-    // -------------------------------------------------------------------------------------------------------- writing
+    // Writing.
 
     private void write(List<Fact> facts) {
         if (!facts.isEmpty()) {
-            // What concerns one group belongs together. All of them, as when a topic is gone, may be more than brokers
-            // send each other at once.
+            // Keep each group's records in one write. The records of all groups together, as after a topic deletion,
+            // may exceed the replication message limit.
             Map<String, List<Bytes>> byGroup = new LinkedHashMap<>();
             facts.forEach(fact -> byGroup.computeIfAbsent(fact.group(), group -> new ArrayList<>())
                     .add(GroupJson.encode(fact)));
@@ -370,7 +377,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
         armTimer();
     }
 
-    /** Nobody hears of anything that is not committed. */
+    /** Responds after all pending records are committed, so that no client sees uncommitted state. */
     private void whenAllIsCommitted(PartitionCommand.Coordinate request, GroupReply reply) {
         whenAllIsCommitted(
                 committed -> answer(request, reply), how -> request.replyTo().tell(how.apply(request.requestId())));
@@ -390,7 +397,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
         }
         while (!waitingToBeWritten.isEmpty()
                 && waitingToBeWritten.getFirst().facts().isEmpty()) {
-            waitingToBeWritten.removeFirst().whenCommitted().accept(NOWHERE); // all before it is committed
+            waitingToBeWritten.removeFirst().whenCommitted().accept(NOWHERE); // all earlier records are committed
         }
         if (waitingToBeWritten.isEmpty()) {
             return;
@@ -436,12 +443,12 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
             letGoOfAll(NOT_COMMITTED);
             return Behaviors.stopped();
         }
-        forget(); // it knows more than the log
+        forget(); // the state is ahead of the log
         timers.startSingleTimer(Load.INSTANCE, RETRY_AFTER);
         return this;
     }
 
-    /** What holds is told again, and what was said before is not needed any more. */
+    /** Writes the complete state if the log has grown enough, and then truncates the log before it. */
     private void checkpointIfDue() {
         if (checkpointing || sinceCheckpointBytes < Math.max(settings.checkpointBytes(), 4 * checkpointBytes)) {
             return;
@@ -470,7 +477,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
                 how -> checkpointing = false);
     }
 
-    // -------------------------------------------------------------------------------------------------------- the end
+    // Shutdown.
 
     private void letGoOfAll(LongFunction<PartitionReply> how) {
         List<Decided> all = new ArrayList<>(beingWritten);
@@ -501,6 +508,6 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
     }
 
     private GroupMachine machine() {
-        return Optional.ofNullable(machine).orElseThrow(() -> new IllegalStateException("the log is not read yet"));
+        return Optional.ofNullable(machine).orElseThrow(() -> new IllegalStateException("the log is not loaded yet"));
     }
 }

@@ -6,11 +6,11 @@ import io.millrace.controller.MetadataView;
 import java.util.function.LongSupplier;
 
 /**
- * What the coordinators of one broker share.
+ * The settings that all coordinators of a broker share.
  *
- * @param monotonicMillis for sessions
- * @param wallMillis for the timestamps of records, which nothing depends on
- * @param checkpointBytes the log grows by so much, at least, between two checkpoints
+ * @param monotonicMillis the clock for sessions
+ * @param wallMillis the clock for record timestamps, which are only informational
+ * @param checkpointBytes the minimum growth of the log between two checkpoints
  */
 public record GroupCoordinatorSettings(
         GroupMachine.Limits limits,

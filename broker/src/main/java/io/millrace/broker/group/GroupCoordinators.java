@@ -19,8 +19,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Puts a coordinator in front of each partition of {@code __groups} that is led here. What replicas observe passes through here on its way
- * to the directory of leaders: of such a partition the directory hears when its coordinator is ready, and that it is to be asked.
+ * An actor that runs a coordinator for each locally led partition of {@code __groups}. Leader observations pass through
+ * it on their way to the leader directory. For such a partition it holds the observation back until the coordinator is
+ * ready, and then publishes the coordinator as the leader's address.
  */
 public final class GroupCoordinators extends AbstractBehavior<GroupCoordinators.Command> {
     private static final Duration RESTART_AFTER_MIN = Duration.ofMillis(200);
@@ -28,7 +29,7 @@ public final class GroupCoordinators extends AbstractBehavior<GroupCoordinators.
 
     public sealed interface Command {}
 
-    /** From a replica of this broker. */
+    /** A leader observation from a local replica. */
     public record Observed(LeaderObserved observed) implements Command {}
 
     private record Ready(LeaderObserved observed, ActorRef<ReplicaMessage> coordinator) implements Command {}

@@ -18,15 +18,16 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 
 /**
- * Facts as they stand in the log, and commands and replies between brokers: JSON, for people read the log when something went wrong.
+ * The JSON encoding of coordinator records in the log, and of group commands and replies between brokers. JSON was
+ * chosen so that operators can read the log when they troubleshoot.
  *
  * <pre>{@code {"type":"offset","group":"g","partition":{"topicId":7,"partition":0},"committed":{"offset":5,"metadata":""}}}</pre>
  *
- * <p>The fields are the components of the records. Facts are written to disks that later versions read: a component is never renamed, and its
- * meaning never changed. Reading is strict.
+ * <p>The JSON fields are the record components. Later versions must read the log, so a component must never change its
+ * name or meaning. Decoding is strict.
  */
 final class GroupJson {
-    /** The names that the log holds: never change one. */
+    /** The type names in the log. Never change one. */
     private static final Map<String, Class<? extends Fact>> FACTS = Map.of(
             "group", Fact.GroupIs.class,
             "group-gone", Fact.GroupGone.class,
@@ -139,7 +140,11 @@ final class GroupJson {
         return Bytes.wrap(bytes(fact, Fact.class));
     }
 
-    /** @throws IllegalArgumentException for what is no fact that this version knows */
+    /**
+     * Decodes a coordinator record.
+     *
+     * @throws IllegalArgumentException if the input is not a record that this version knows
+     */
     static Fact decodeFact(Bytes bytes) {
         return decode(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size(), Fact.class);
     }
@@ -152,12 +157,20 @@ final class GroupJson {
         return Payload.wrap(bytes(reply, GroupReply.class));
     }
 
-    /** @throws IllegalArgumentException for what is no command that this version knows */
+    /**
+     * Decodes a command.
+     *
+     * @throws IllegalArgumentException if the input is not a command that this version knows
+     */
     static GroupCommand decodeCommand(Payload payload) {
         return decode(payload.array(), payload.arrayOffset(), payload.sizeBytes(), GroupCommand.class);
     }
 
-    /** @throws IllegalArgumentException for what is no reply that this version knows */
+    /**
+     * Decodes a reply.
+     *
+     * @throws IllegalArgumentException if the input is not a reply that this version knows
+     */
     static GroupReply decodeReply(Payload payload) {
         return decode(payload.array(), payload.arrayOffset(), payload.sizeBytes(), GroupReply.class);
     }
@@ -175,7 +188,7 @@ final class GroupJson {
             return JSON.readValue(array, offset, size, family);
         } catch (IOException e) {
             throw new IllegalArgumentException(
-                    "not for groups: " + new String(array, offset, Math.min(size, 200), StandardCharsets.UTF_8), e);
+                    "cannot decode group message: " + new String(array, offset, Math.min(size, 200), StandardCharsets.UTF_8), e);
         }
     }
 }

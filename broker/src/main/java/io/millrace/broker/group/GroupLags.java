@@ -16,17 +16,17 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * How far the groups that have their coordinators on this broker are behind. Whoever measures asks again and again: he is told at once what
- * was seen last, and if that is old, it is looked again for the next time. So leaders are asked nothing while nobody measures, and nobody
- * waits for them. Thread-safe.
+ * A cache of the lag of the groups that this broker coordinates. A caller immediately gets the latest result, and
+ * starts an asynchronous refresh if that result is stale. Leaders are therefore not queried while no one reads the
+ * metric, and callers never wait for them. Thread-safe.
  *
- * <p>A look describes one group after the other, and asks the leader of each of their partitions once where its log ends.
+ * <p>A refresh describes the groups one by one, and queries the log end offset of each partition only once.
  */
 public final class GroupLags {
     private static final long LOOK_AGAIN_AFTER_MILLIS = 5_000;
     private static final long PATIENCE_MILLIS = 5_000;
 
-    /** What one group has of one topic. */
+    /** A group and one of its topics. */
     public record GroupTopic(String group, String topic) implements Comparable<GroupTopic> {
         private static final Comparator<GroupTopic> ORDER =
                 Comparator.comparing(GroupTopic::group).thenComparing(GroupTopic::topic);
@@ -37,9 +37,9 @@ public final class GroupLags {
         }
     }
 
-    /** Whom to ask in one look; may fail. */
+    /** The data source for one refresh. Its calls may fail. */
     interface Source {
-        /** Those that are coordinated here. */
+        /** Returns the groups that this broker coordinates. */
         CompletionStage<List<String>> groups();
 
         CompletionStage<List<Groups.PartitionOfGroup>> partitions(String group);
@@ -51,16 +51,20 @@ public final class GroupLags {
     private boolean looking;
     private long lookAgainMillis = Long.MIN_VALUE;
 
-    /** @param clockMillis does not go back */
+    /**
+     * Creates a cache.
+     *
+     * @param clockMillis a monotonic clock
+     */
     GroupLags(Supplier<Source> sources, LongSupplier clockMillis) {
         this.sources = sources;
         this.clockMillis = clockMillis;
     }
 
     /**
-     * Those of a broker.
+     * Creates the cache for a broker.
      *
-     * @param isLedHere tells of a partition whether this broker leads it
+     * @param isLedHere tests whether this broker leads a partition
      */
     public static GroupLags of(Groups groups, Predicate<PartitionKey> isLedHere, LongSupplier clockMillis) {
         return new GroupLags(() -> new OfBroker(groups, isLedHere, new ConcurrentHashMap<>()), clockMillis);
@@ -87,8 +91,8 @@ public final class GroupLags {
     }
 
     /**
-     * Records that groups have yet to read, as they were seen last. A topic is left out as long as not all leaders say where their logs
-     * end; partitions of which nothing is committed count for nothing.
+     * Returns the lag in records from the latest refresh. A topic is omitted if the log end offset of one of its
+     * committed partitions is unknown. Partitions without a committed offset count as zero.
      */
     public SortedMap<GroupTopic, Long> latest() {
         if (begins()) {
@@ -129,7 +133,7 @@ public final class GroupLags {
                 if (thrown == null) {
                     add(group, partitions, found);
                 }
-                return null; // it may be gone by now
+                return null; // the group may have been deleted meanwhile
             }));
         }
         return all;

@@ -12,9 +12,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Facts as the records of a partition: one each, without a key, in one batch. */
+/**
+ * The conversion between coordinator records and record batches. Each coordinator record is one log record without a
+ * key.
+ */
 final class GroupLog {
-    /** More is compressed: what a large group decides at once repeats the names of topics thousands of times. */
+    /** Larger batches are compressed. One decision of a large group repeats topic names thousands of times. */
     private static final int PLAIN_BYTES_MAX = 512 << 10;
 
     private GroupLog() {}
@@ -24,7 +27,7 @@ final class GroupLog {
         long bytes = 0;
         for (Bytes fact : facts) {
             if (!batch.tryAppend(nowMillis, null, fact, List.of())) {
-                throw new IllegalStateException("no room for a fact of " + fact.size() + " bytes");
+                throw new IllegalStateException("cannot append a coordinator record of " + fact.size() + " bytes");
             }
             bytes += fact.size();
         }
@@ -33,9 +36,9 @@ final class GroupLog {
     }
 
     /**
-     * Takes out all facts from an offset on.
+     * Decodes all coordinator records from an offset on.
      *
-     * @return the offset after the last; {@code from} if there are none
+     * @return the offset after the last record, or {@code from} if there are none
      */
     static long decode(LogSlice slice, long from, Consumer<Fact> each) {
         long next = from;

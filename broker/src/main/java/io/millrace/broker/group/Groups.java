@@ -38,9 +38,11 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
-/** The way to the coordinators of groups, wherever they are. Thread-safe. */
+/** A client that routes requests to the group coordinators on any broker. Thread-safe. */
 public final class Groups {
-    /** Never change it: a group's coordinator is found by the number of partitions that the topic was created with. */
+    /**
+     * Never change this. A group's coordinator is determined by the partition count that the topic was created with.
+     */
     private static final int PARTITIONS = 8;
 
     private static final int REPLICATION_FACTOR = 3;
@@ -50,7 +52,11 @@ public final class Groups {
     private final TopicChanges changes;
     private final GroupMachine.Limits limits;
 
-    /** @param metadata fails if this broker does not know it yet */
+    /**
+     * Creates a client.
+     *
+     * @param metadata supplies the cluster metadata, and throws if this broker has not loaded it yet
+     */
     public Groups(
             Supplier<ClusterMetadata> metadata,
             PartitionGateway gateway,
@@ -62,16 +68,20 @@ public final class Groups {
         this.limits = limits;
     }
 
-    /** One coordinator's groups. */
+    /** The groups of one coordinator. */
     public record OfCoordinator(int partition, List<GroupReply.Summary> groups) {}
 
-    /** What the group's coordinator answers, unless it refuses; fails with a {@link FailureException}. */
+    /** Sends a command to the group's coordinator. Returns the response, or fails with an {@link FailureException}. */
     public <T extends GroupReply> CompletionStage<T> ask(
             String group, GroupCommand command, Class<T> answer, long timeoutMillis) {
         return ask(group, command, answer, 0, timeoutMillis);
     }
 
-    /** @param maxWaitMillis the answer may be held back for so long */
+    /**
+     * Sends a command whose response the coordinator may delay.
+     *
+     * @param maxWaitMillis the maximum delay
+     */
     public <T extends GroupReply> CompletionStage<T> ask(
             String group, GroupCommand command, Class<T> answer, long maxWaitMillis, long timeoutMillis) {
         long deadline = gateway.nowMillis() + timeoutMillis;
@@ -86,7 +96,11 @@ public final class Groups {
         return list(partition -> true, timeoutMillis);
     }
 
-    /** @param coordinators which of them to ask: partitions of {@code __groups} */
+    /**
+     * Lists the groups of some coordinators.
+     *
+     * @param coordinators selects the partitions of {@code __groups} to query
+     */
     CompletionStage<List<OfCoordinator>> list(Predicate<PartitionKey> coordinators, long timeoutMillis) {
         CompletionStage<List<OfCoordinator>> all = CompletableFuture.completedFuture(new ArrayList<>());
         TopicMetadata topic = metadata.get().topic(TopicName.GROUPS).orElse(null);
@@ -111,7 +125,7 @@ public final class Groups {
         return all;
     }
 
-    /** The partition of {@code __groups} that has this group, as this broker knows it; -1 if there is none yet. */
+    /** Returns the group's partition of {@code __groups}, or -1 if this broker does not know the topic yet. */
     public int coordinatorPartition(String group) {
         return metadata.get()
                 .topic(TopicName.GROUPS)
@@ -133,7 +147,7 @@ public final class Groups {
     private CompletionStage<GroupReply> send(
             TopicMetadata topic, int partition, GroupCommand command, long maxWaitMillis, long deadlineMillis) {
         long now = gateway.nowMillis();
-        // An answer without news, in time, is better than none: the wait ends before the deadline.
+        // End the wait before the deadline, so that the client gets an unchanged assignment instead of a timeout.
         long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
         Request request =
                 new Request.Coordinate(GroupJson.encode(command), now + wait, isRepeatable(command), isChange(command));
@@ -172,7 +186,7 @@ public final class Groups {
         return new IllegalStateException(cause);
     }
 
-    /** What a coordinator without groups decides: right as long as there are none. */
+    /** Returns the decision of a coordinator without groups, which is correct while the groups topic does not exist. */
     private GroupMachine.Decision ofNothing(GroupCommand command) {
         return new GroupMachine(new GroupTable(), Assignors.builtIn(), limits, 0).handle(command, 0);
     }
@@ -195,7 +209,7 @@ public final class Groups {
                         Map.of("retention.ms", "unlimited", "retention.bytes", "unlimited"),
                         Duration.ofMillis(timeoutMillis))
                 .handle((created, thrown) -> {
-                    // If somebody else was faster, this broker may have heard of it by now.
+                    // If another request created the topic first, the local metadata may have it by now.
                     Optional<TopicMetadata> now = thrown == null
                             ? Optional.of(created)
                             : metadata.get().topic(TopicName.GROUPS);
@@ -209,18 +223,18 @@ public final class Groups {
     private static RuntimeException notCreated(Throwable thrown) {
         Throwable cause = FailureException.unwrap(thrown);
         return cause instanceof FailureException known
-                ? new Failure.CoordinatorUnavailable("the topic of groups is being created: " + known.failure())
+                ? new Failure.CoordinatorUnavailable("the groups topic is being created: " + known.failure())
                         .asException()
                 : new IllegalStateException(cause);
     }
 
-    // ------------------------------------------------------------------------------------------- with their logs' ends
+    // Descriptions with log end offsets.
 
     /**
-     * A partition that a group has to do with.
+     * A partition that a group owns or has committed an offset for.
      *
-     * @param owner empty: nobody's just now
-     * @param range what can be read; empty if its leader did not answer
+     * @param owner the owning member, or empty if there is none
+     * @param range the readable offsets, or empty if the leader did not respond
      */
     public record PartitionOfGroup(
             PartitionKey partition,
@@ -228,7 +242,10 @@ public final class Groups {
             Optional<String> owner,
             Optional<Committed> committed,
             Optional<Range> range) {
-        /** Records not read yet, of those that can be; empty if nothing is known of either end. */
+        /**
+         * Returns the number of readable records after the committed offset, or empty if the offset or the range is
+         * unknown.
+         */
         public Optional<Long> lag() {
             return range.flatMap(known ->
                     committed.map(from -> Math.max(0, known.latest() - Math.max(from.offset(), known.earliest()))));
@@ -239,12 +256,17 @@ public final class Groups {
 
     public record Description(GroupReply.Described group, List<PartitionOfGroup> partitions) {}
 
-    /** A group and how much it has left to read. */
+    /** Describes a group, including its lag. */
     public CompletionStage<Description> describe(String group, long timeoutMillis, long patienceMillis) {
         return describe(group, timeoutMillis, patienceMillis, new ConcurrentHashMap<>());
     }
 
-    /** @param ranges known by now; gets those that are missing. So for several groups each leader is asked, or waited for in vain, once */
+    /**
+     * Describes a group, sharing offset lookups with other calls.
+     *
+     * @param ranges the lookups so far; missing ones are added, so that each partition is queried, or times out, only
+     *     once
+     */
     CompletionStage<Description> describe(
             String group,
             long timeoutMillis,
@@ -304,23 +326,27 @@ public final class Groups {
                 .thenApply(PartitionReply.Offsets.class::cast);
     }
 
-    // ---------------------------------------------------------------------------------------------------------- reset
+    // Offset resets.
 
     /**
-     * Where to.
+     * The target of an offset reset.
      *
-     * @param timestampMillis to look for; empty: {@code place} needs none
-     * @param place the offset, of what is known of a partition
+     * @param timestampMillis the timestamp to look up, or empty if {@code selector} needs none
+     * @param selector picks the new offset from a partition's offsets
      */
     public record Destination(OptionalLong timestampMillis, Function<PartitionReply.Offsets, Long> place) {}
 
-    /** @param before empty: nothing was committed */
+    /**
+     * The reset of one partition.
+     *
+     * @param before the previously committed offset, if any
+     */
     public record Reset(PartitionTarget partition, Optional<Long> before, long after) {}
 
     /**
-     * Sets the offsets of a group without members.
+     * Resets the offsets of a group without members.
      *
-     * @param chosen given those of which it has offsets, by name
+     * @param chosen maps the partitions that have committed offsets to the partitions to reset
      */
     public CompletionStage<List<Reset>> reset(
             String group,

@@ -21,7 +21,7 @@ import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterTopicResponse;
-import io.millrace.protocol.v1.BrokerShare;
+import io.millrace.protocol.v1.LeaderLoad;
 import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.CreateTopicRequest;
@@ -42,7 +42,7 @@ import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTopicsResponse;
 import io.millrace.protocol.v1.ListVotersRequest;
 import io.millrace.protocol.v1.ListVotersResponse;
-import io.millrace.protocol.v1.MovePlan;
+import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.PartitionReplicas;
 import io.millrace.protocol.v1.PartitionState;
@@ -68,10 +68,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntPredicate;
 
-/** Creating, altering, deleting and listing topics. */
+/** The gRPC service that administers topics, reassignments, leaders, brokers and voters. */
 final class AdminFrontDoor implements AdminServicePowerApi {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
-    /** So that the decision is one entry of the metadata's log, of a size that brokers send each other. */
+    /** The limit on partitions per request, so that the change fits into one replicated metadata entry. */
     private static final int REASSIGNED_MAX = 10_000;
 
     private static final Duration DESCRIBE_TIMEOUT_MAX = Duration.ofSeconds(3);
@@ -130,7 +130,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
     @Override
     public CompletionStage<AlterTopicResponse> alterTopic(AlterTopicRequest request, Metadata metadata) {
         if (TopicName.isInternal(request.getName())) {
-            throw new Failure.InvalidRequest("name", "the cluster's own topics cannot be altered").asException();
+            throw new Failure.InvalidRequest("name", "internal topics cannot be altered").asException();
         }
         Duration timeout = timeout(metadata);
         return toldWithLeaders(
@@ -155,7 +155,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
         return Duration.ofMillis(Integer.toUnsignedLong(unsigned));
     }
 
-    /** When each partition has a leader, time is over, or they have been waited for for so long. */
+    /** Returns the topic once all partitions have a leader, or when the request timeout or the leader wait expires. */
     private CompletionStage<Topic> toldWithLeaders(
             Duration timeout, Duration leaderWait, CompletionStage<TopicMetadata> changed) {
         long deadline = System.nanoTime() + timeout.toNanos();
@@ -170,7 +170,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
     @Override
     public CompletionStage<DeleteTopicResponse> deleteTopic(DeleteTopicRequest request, Metadata metadata) {
         if (TopicName.isInternal(request.getName())) {
-            throw new Failure.InvalidRequest("name", "the cluster's own topics cannot be deleted").asException();
+            throw new Failure.InvalidRequest("name", "internal topics cannot be deleted").asException();
         }
         return changes.delete(request.getName(), timeout(metadata))
                 .thenApply(done -> DeleteTopicResponse.getDefaultInstance());
@@ -209,10 +209,10 @@ final class AdminFrontDoor implements AdminServicePowerApi {
     }
 
     @Override
-    public CompletionStage<MovePlan> reassignPartitions(ReassignPartitionsRequest request, Metadata metadata) {
+    public CompletionStage<ReassignmentPlan> reassignPartitions(ReassignPartitionsRequest request, Metadata metadata) {
         if (request.hasTopic()) {
             if (request.getPartitionsCount() > 0) {
-                throw new Failure.InvalidRequest("partitions", "either these or a topic").asException();
+                throw new Failure.InvalidRequest("partitions", "cannot be combined with topic").asException();
             }
             return changes.setReplicationFactor(
                             request.getTopic().getTopic(),
@@ -224,7 +224,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
         }
         if (request.getPartitionsCount() > REASSIGNED_MAX) {
             throw new Failure.InvalidRequest(
-                            "partitions", "are " + REASSIGNED_MAX + " at most: send the others when these have begun")
+                            "partitions", "must have at most " + REASSIGNED_MAX + " entries; send the rest in a later request")
                     .asException();
         }
         List<ControllerCommand.Destination> destinations = request.getPartitionsList().stream()
@@ -238,7 +238,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
     public CompletionStage<RebalanceReplicasResponse> rebalanceReplicas(
             RebalanceReplicasRequest request, Metadata metadata) {
         if (request.getStop() && request.getDryRun()) {
-            throw new Failure.InvalidRequest("stop", "cannot be tried: dry_run is set as well").asException();
+            throw new Failure.InvalidRequest("stop", "cannot be combined with dry_run").asException();
         }
         ControllerCommand.RebalanceReplicas.Mode mode = request.getStop()
                 ? ControllerCommand.RebalanceReplicas.Mode.STOP
@@ -255,7 +255,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
     }
 
     @Override
-    public CompletionStage<MovePlan> drainBroker(DrainBrokerRequest request, Metadata metadata) {
+    public CompletionStage<ReassignmentPlan> drainBroker(DrainBrokerRequest request, Metadata metadata) {
         return changes.setState(request.getBrokerId(), BrokerState.DRAINING, request.getDryRun(), timeout(metadata))
                 .thenApply(MoveConversions::plan);
     }
@@ -364,7 +364,7 @@ final class AdminFrontDoor implements AdminServicePowerApi {
                             .setTo(move.to())
                             .setReason(move.reason())));
             plan.carried()
-                    .forEach((broker, carried) -> response.addBrokers(BrokerShare.newBuilder()
+                    .forEach((broker, carried) -> response.addBrokers(LeaderLoad.newBuilder()
                             .setBrokerId(broker)
                             .setBefore(carried)
                             .setAfter(plan.carriedAfter().getOrDefault(broker, carried))));

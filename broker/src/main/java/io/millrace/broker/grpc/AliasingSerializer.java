@@ -14,8 +14,9 @@ import io.millrace.protocol.v1.ProduceStreamRequest;
 import java.nio.ByteBuffer;
 
 /**
- * Reads messages whose fields of bytes share the one array that the message came in, and writes them around these fields, where Akka gRPC's own
- * copies each field once more. The array that is read belongs to the message alone: Akka's bytes, which lie in pieces, are copied into it.
+ * A protobuf serializer that avoids Akka gRPC's extra copy of each bytes field. When parsing, it copies Akka's
+ * fragmented input into one array that only the message uses, and the bytes fields alias that array. When serializing,
+ * it references the bytes fields instead of copying them.
  */
 final class AliasingSerializer<T extends MessageLite> implements ProtobufSerializer<T> {
     private final Parser<T> parser;
@@ -24,7 +25,10 @@ final class AliasingSerializer<T extends MessageLite> implements ProtobufSeriali
         this.parser = parser;
     }
 
-    /** For the messages that carry records, in all servers of this process: the generated handlers know of one serializer only. */
+    /**
+     * Installs this serializer for the messages that carry records. This affects all servers in the process, because
+     * the generated handlers use static serializers.
+     */
     static void install() {
         MessageService.Serializers.ProduceRequestSerializer = new AliasingSerializer<>(ProduceRequest.parser());
         MessageService.Serializers.ProduceStreamRequestSerializer =

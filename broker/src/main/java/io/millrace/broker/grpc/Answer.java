@@ -11,10 +11,10 @@ import io.millrace.partition.log.FileSlice;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One answer, or a part of one.
+ * A response, or one element of a response stream, that is waiting to be sent.
  *
- * @param files have its record batches, if whoever asked takes them so: the message does not then
- * @param taken to be called when the client has it, for the room that it takes until then
+ * @param files the record batches, if they are sent directly from files; the message then does not contain them
+ * @param onSent must be called when the response has been sent, to release its memory
  */
 record Answer<T>(T message, @Nullable FileSlice files, Runnable taken) {
     Answer(T message, Runnable taken) {
@@ -22,8 +22,8 @@ record Answer<T>(T message, @Nullable FileSlice files, Runnable taken) {
     }
 
     /**
-     * Passes answers on to a connection. Akka HTTP asks for the next one when hardly anything of the last is left: that, or the end, is
-     * taken as the sign that a client has it.
+     * A stage that passes responses to a connection. Akka HTTP requests the next element only when the previous one is
+     * almost completely written. That demand, or the end of the stream, is taken as the sign that a response was sent.
      */
     static final class Sending<T> extends GraphStage<FlowShape<Answer<T>, T>> {
         private final Inlet<Answer<T>> in = Inlet.create("answers");

@@ -6,23 +6,32 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 
 /**
- * What answers take of this broker's memory: from before their records are read, or written, until the client's connection has taken them,
- * however late that is. A connection may hold an eighth of what is free, or one answer; so those that take nothing leave room for whoever
- * comes next, and the fewer there are the more each may have (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet
- * switches", 1998). For any thread.
+ * The memory budget for responses. Memory is reserved before records are read or written, and is held until the
+ * connection has accepted the response, however long that takes.
+ *
+ * <p>A connection may hold an eighth of the free memory, or a single response. Stalled clients therefore leave memory
+ * for new ones, and each connection gets more when there are few (Choudhury and Hahne, "Dynamic queue length thresholds
+ * for shared-memory packet switches", 1998). Thread-safe.
  */
 public final class AnswerMemory {
     private static final int PART_OF_CONNECTION = 8;
-    /** Of what is left for its connection, for one answer: the last of many get less rather than nothing. */
+    /**
+     * One response gets this fraction of its connection's remaining share, so that later responses shrink instead of
+     * failing.
+     */
     private static final int PART_OF_ANSWER = 4;
-    /** Less than this is not worth a fetch. */
+    /** The smallest reservation that is worth a fetch. */
     private static final int LEAST = 16 << 10;
 
     private final LongSupplier bytesMax;
     private final Map<String, Long> connections = new HashMap<>();
     private long bytes;
 
-    /** @param bytesMax asked for each answer */
+    /**
+     * Creates a pool.
+     *
+     * @param bytesMax supplies the current limit; read for each response
+     */
     public AnswerMemory(LongSupplier bytesMax) {
         this.bytesMax = bytesMax;
     }
@@ -31,12 +40,17 @@ public final class AnswerMemory {
         return bytes;
     }
 
-    /** For the answers to one call. */
+    /** Opens an account for the responses of one call. */
     Account open(String connection) {
         return new Account(connection);
     }
 
-    /** @param ofAnswer what the connection already holds for the answer in question: if that is all, it may have what there is */
+    /**
+     * Returns how many more bytes the connection may reserve.
+     *
+     * @param heldByResponse the bytes already held for this response; if the connection holds nothing else, it may use
+     *     all free memory
+     */
     private long leftFor(String connection, long ofAnswer) {
         long free = bytesMax.getAsLong() - bytes;
         long held = connections.getOrDefault(connection, 0L);
@@ -48,7 +62,7 @@ public final class AnswerMemory {
         connections.merge(connection, size, (held, more) -> held + more == 0 ? null : held + more);
     }
 
-    /** What the answers to one call take together. */
+    /** The memory held by all responses of one call. */
     final class Account {
         private final String connection;
         private long held;
@@ -62,12 +76,12 @@ public final class AnswerMemory {
             return connection;
         }
 
-        /** For one answer. */
+        /** Creates an empty reservation for one response. */
         Room room() {
             return new Room(this);
         }
 
-        /** Nobody waits for answers any more. */
+        /** Releases all memory, because the call has ended. */
         void close() {
             synchronized (AnswerMemory.this) {
                 change(-held);
@@ -83,7 +97,7 @@ public final class AnswerMemory {
         }
     }
 
-    /** What one answer takes. */
+    /** The memory held by one response. */
     final class Room {
         private final Account account;
         private long held;
@@ -93,10 +107,10 @@ public final class AnswerMemory {
         }
 
         /**
-         * For records that are to be read.
+         * Reserves memory for records that are about to be read.
          *
-         * @return how many bytes of them: what was wished for, or less
-         * @throws io.millrace.broker.FailureException OVERLOADED, if there is no room worth speaking of
+         * @return the number of bytes granted, which may be fewer than requested
+         * @throws io.millrace.broker.FailureException OVERLOADED if not even the minimum is available
          */
         int reserve(int wish) {
             synchronized (AnswerMemory.this) {
@@ -108,9 +122,10 @@ public final class AnswerMemory {
         }
 
         /**
-         * The answer is complete: so much it takes, whatever was reserved.
+         * Sets the reservation to the actual size of the complete response.
          *
-         * @throws io.millrace.broker.FailureException OVERLOADED, if that is more, and there is no room for it
+         * @throws io.millrace.broker.FailureException OVERLOADED if the response is larger than the reservation and
+         *     does not fit
          */
         void fill(long size) {
             synchronized (AnswerMemory.this) {
@@ -122,7 +137,7 @@ public final class AnswerMemory {
             fill(0);
         }
 
-        /** Of what was reserved: nothing was read there. */
+        /** Releases a part of the reservation that was not used. */
         void giveBack(int size) {
             synchronized (AnswerMemory.this) {
                 hold(Math.max(0, held - size), 0);
@@ -132,7 +147,7 @@ public final class AnswerMemory {
         private void hold(long size, long left) {
             if (size > held && size - held > left) {
                 throw new Failure.Overloaded(
-                                "too many answers wait for clients to take them, on this connection or on others",
+                                "too many responses are waiting for clients to read them, on this or other connections",
                                 bytesMax.getAsLong())
                         .asException();
             }

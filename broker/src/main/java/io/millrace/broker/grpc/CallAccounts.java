@@ -17,11 +17,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Opens an account of {@link AnswerMemory} for each call that reads or writes records, which the service finds again. Thread-safe. */
+/**
+ * A registry that opens a {@link AnswerMemory} account for each call that reads or writes records, and lets the service
+ * look it up. Thread-safe.
+ */
 final class CallAccounts {
-    /** Akka gRPC passes nothing of a request to a service but its headers. */
+    /** The header that identifies the call. Akka gRPC passes only a request's headers to a service. */
     private static final String HEADER = "millrace-call";
-    /** An answer below this is sent as it is: it takes no room worth counting. */
+    /** Smaller responses are sent without accounting. */
     private static final int COUNTED_MIN = 16 << 10;
 
     private static final Cleaner CLEANER = Cleaner.create();
@@ -38,7 +41,7 @@ final class CallAccounts {
         return memory.open(connection);
     }
 
-    /** While the call is given to the service. */
+    /** Returns the account of a call. It can be found only while the service is handling the call. */
     AnswerMemory.Account accountOf(Metadata metadata) {
         return metadata.getText(HEADER).map(open::get).orElseGet(() -> memory.open(""));
     }
@@ -49,12 +52,12 @@ final class CallAccounts {
         String call = Long.toString(last.incrementAndGet());
         AnswerMemory.Account account = memory.open(connection);
         open.put(call, account);
-        // Of several headers with one name the last counts, whatever the client sent.
+        // The last header with a given name wins, so a client cannot override this one.
         return service.apply(request.addHeaders(List.of(RawHeader.create(HEADER, call))))
                 .whenComplete((response, thrown) -> open.remove(call))
                 .thenApply(response -> response.entity() instanceof HttpEntity.Strict whole
                         ? countedUntilTaken(response, whole, account)
-                        : response); // a stream, which sees to its account itself
+                        : response); // a stream closes its own account
     }
 
     private static HttpResponse countedUntilTaken(
@@ -65,7 +68,7 @@ final class CallAccounts {
             return response;
         }
         Runnable taken = account::close;
-        // Akka HTTP drops an answer whose connection is gone without a word.
+        // Akka HTTP silently drops a response whose connection is closed.
         CLEANER.register(taken, account::close);
         Source<ByteString, NotUsed> data = Source.single(new Answer<>(content, taken))
                 .via(new Answer.Sending<>())

@@ -8,7 +8,10 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.TreeMap;
 
-/** What the check of a request's messages has found, one after the other; a message is a plain record, or a whole batch. */
+/**
+ * The validation result for each message of a produce request, in order. A message is either a plain record or a whole
+ * batch.
+ */
 final class CheckedMessages {
     private sealed interface Checked {
         record Good(int recordCount, long timestampMillis) implements Checked {}
@@ -16,12 +19,12 @@ final class CheckedMessages {
         record Bad(Failure failure) implements Checked {}
     }
 
-    /** About what the result of a message takes on the heap, in bytes: of a good one, and of a bad one. */
+    /** The approximate heap size in bytes of the result for a valid message, and for an invalid one. */
     private static final long RESULT_BYTES = 100;
 
     static final long ERROR_BYTES = 600;
 
-    /** Behind all others. */
+    /** A sentinel that sorts after all real duplicates. */
     private static final DuplicateRecord NONE = new DuplicateRecord(Integer.MAX_VALUE, -1);
 
     private final List<Checked> messages = new ArrayList<>();
@@ -36,19 +39,23 @@ final class CheckedMessages {
         messages.add(new Checked.Bad(failure));
     }
 
-    /** In all good messages together. */
+    /** Returns the number of records in all valid messages. */
     int recordCount() {
         return recordCount;
     }
 
-    /** About what {@link #results} takes. */
+    /** Returns the approximate heap size of {@link #results}. */
     long resultsBytes() {
         return messages.stream()
                 .mapToLong(message -> message instanceof Checked.Good ? RESULT_BYTES : ERROR_BYTES)
                 .sum();
     }
 
-    /** @throws io.millrace.broker.FailureException with all that are bad, if there are any */
+    /**
+     * Checks that all messages are valid.
+     *
+     * @throws io.millrace.broker.FailureException listing all invalid messages, if there are any
+     */
     void requireAllGood() {
         TreeMap<Integer, Failure> bad = new TreeMap<>();
         for (int i = 0; i < messages.size(); i++) {
@@ -62,10 +69,10 @@ final class CheckedMessages {
     }
 
     /**
-     * One for each message.
+     * Returns one result for each message.
      *
-     * @param baseOffset of the first record that was written
-     * @param duplicates in the order of their places among the records of good messages
+     * @param baseOffset the offset of the first record that was written
+     * @param duplicates sorted by their index among the records of valid messages
      */
     List<ProduceResult> results(long baseOffset, List<DuplicateRecord> duplicates) {
         List<ProduceResult> results = new ArrayList<>(messages.size());

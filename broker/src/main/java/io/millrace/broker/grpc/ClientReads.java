@@ -10,7 +10,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** What one call of a client reads: within the room that there is for answers to it, and until it ends. For any thread. */
+/**
+ * The reads of one client call. It keeps them within the call's response memory, and cancels them when the call ends.
+ * Thread-safe.
+ */
 final class ClientReads {
     private final PartitionGateway gateway;
     private final LogEnds ends;
@@ -18,7 +21,11 @@ final class ClientReads {
     private final boolean takesSlices;
     private final Set<Call> open = ConcurrentHashMap.newKeySet();
 
-    /** @param takesSlices whether batches may stay in files until they are sent */
+    /**
+     * Creates a context.
+     *
+     * @param zeroCopy whether batches may stay in files until they are sent
+     */
     ClientReads(PartitionGateway gateway, LogEnds ends, AnswerMemory.Account memory, boolean takesSlices) {
         this.gateway = gateway;
         this.ends = ends;
@@ -30,18 +37,18 @@ final class ClientReads {
         return takesSlices;
     }
 
-    /** For one answer, to which several reads may belong. */
+    /** Creates a reservation for one response, which may cover several reads. */
     AnswerMemory.Room room() {
         return memory.room();
     }
 
-    /** What is there; or, if that is too little and it may wait, what is there then. */
+    /** Fetches records. If there are too few and the fetch may wait, waits for more. */
     CompletionStage<PartitionReply.Fetched> fetch(
             PartitionTarget target, Request.Fetch fetch, long deadlineMillis, AnswerMemory.Room room) {
         if (fetch.waitUntilMillis() <= gateway.nowMillis() || ends.known(target.key()) >= 0) {
             return fetched(send(target, fetch, deadlineMillis, room));
         }
-        // Room is held only while what is there is read: who then waits for more needs none yet.
+        // Hold memory only while reading the available records. A waiting fetch needs none yet.
         int reserved = room.reserve(fetch.maxBytes());
         return fetched(send(target, fetch.withoutWait().ofAtMost(reserved), deadlineMillis))
                 .thenCompose(found -> {
@@ -49,7 +56,8 @@ final class ClientReads {
                         return CompletableFuture.completedFuture(found);
                     }
                     room.giveBack(reserved);
-                    ends.note(target.key(), found.highWatermark()); // others that hear of the answer may do it later
+                    // the other callback that records this may run later
+                    ends.note(target.key(), found.highWatermark());
                     return fetched(send(target, fetch, deadlineMillis, room));
                 });
     }
@@ -58,7 +66,7 @@ final class ClientReads {
         return call.answer().thenApply(PartitionReply.Fetched.class::cast);
     }
 
-    /** At the end of a log there is nothing to read yet, and no room is taken for it until it comes. */
+    /** Sends a fetch. A fetch at the end of the log reserves no memory until records arrive. */
     Call send(PartitionTarget target, Request.Fetch fetch, long deadlineMillis, AnswerMemory.Room room) {
         long end = ends.known(target.key());
         boolean hasRecords = end < 0 || fetch.offset() < end;
@@ -80,7 +88,7 @@ final class ClientReads {
         return call;
     }
 
-    /** Nobody waits for what was asked. */
+    /** Releases the memory and cancels all requests in flight, because the call has ended. */
     void end() {
         memory.close();
         Set.copyOf(open).forEach(Call::cancel);

@@ -9,26 +9,34 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** What one call of a client writes: within the room that its connection has for records and for answers. For any thread. */
+/** The writes of one client call. It keeps them within the connection's request and response memory. Thread-safe. */
 final class ClientWrites {
     private final PartitionGateway gateway;
     private final RequestMemory pending;
     private final AnswerMemory.Account answers;
     private final Set<Call> open = ConcurrentHashMap.newKeySet();
 
-    /** @param pending counts records until their partitions have answered */
+    /**
+     * Creates a context.
+     *
+     * @param pending accounts for records until their partition has responded
+     */
     ClientWrites(PartitionGateway gateway, RequestMemory pending, AnswerMemory.Account answers) {
         this.gateway = gateway;
         this.pending = pending;
         this.answers = answers;
     }
 
-    /** For one answer. */
+    /** Creates a reservation for one response. */
     AnswerMemory.Room room() {
         return answers.room();
     }
 
-    /** @throws io.millrace.broker.FailureException OVERLOADED, if too much of this connection waits for partitions */
+    /**
+     * Sends a produce request to its partition.
+     *
+     * @throws io.millrace.broker.FailureException OVERLOADED if the connection has too many bytes in flight
+     */
     CompletionStage<PartitionReply> send(PartitionTarget target, Request.Produce produce, long deadlineMillis) {
         RequestMemory.Hold hold = pending.open(answers.connection());
         hold.begins(produce.sizeBytes());
@@ -40,7 +48,7 @@ final class ClientWrites {
         });
     }
 
-    /** Nobody waits for what was asked. */
+    /** Releases the memory and cancels all requests in flight, because the call has ended. */
     void end() {
         answers.close();
         Set.copyOf(open).forEach(Call::cancel);

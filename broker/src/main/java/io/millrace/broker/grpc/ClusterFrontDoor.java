@@ -21,7 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.IntPredicate;
 
-/** What the cluster looks like, and what is wrong, from what this broker knows: nothing is asked of others. */
+/** The gRPC service for cluster metadata and health. It responds from local state, without contacting other brokers. */
 final class ClusterFrontDoor implements ClusterServicePowerApi {
     private final TopicLookup topics;
     private final LeaderView leaders;
@@ -73,10 +73,10 @@ final class ClusterFrontDoor implements ClusterServicePowerApi {
                 .setBrokerId(report.brokerId())
                 .setStatus(GetHealthResponse.Status.valueOf(report.status().name()))
                 .setTimeMillis(System.currentTimeMillis())
-                .setLeaders(report.figures().leaders())
-                .setReplicas(report.figures().replicas())
-                .setUnderReplicated(report.figures().underReplicated())
-                .setLagEntriesMax(report.figures().lagEntriesMax())
+                .setLeaders(report.statistics().leaders())
+                .setReplicas(report.statistics().replicas())
+                .setUnderReplicated(report.statistics().underReplicated())
+                .setLagEntriesMax(report.statistics().lagEntriesMax())
                 .setDiskFreeBytes(disk.state().freeBytes())
                 .setDiskReserveBytes(reserve.bytes())
                 .setVersion(Version.TEXT);
@@ -87,7 +87,7 @@ final class ClusterFrontDoor implements ClusterServicePowerApi {
                             GetHealthResponse.Status.valueOf(group.severity().name()))
                     .setCount(group.count())
                     .setSinceMillis(group.since().toEpochMilli())
-                    .setWhatToDo(group.whatToDo());
+                    .setRemedy(group.remedy());
             group.affected().forEach(one -> problem.addAffectedBuilder()
                     .setSubject(one.subject())
                     .setDetail(one.detail())

@@ -29,7 +29,11 @@ final class ClusterIdFilter {
     private final Faults faults;
     private final ClassicActorSystemProvider system;
 
-    /** @param clusterId empty until this broker has found its cluster */
+    /**
+     * Creates a filter.
+     *
+     * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
+     */
     ClusterIdFilter(Supplier<Optional<String>> clusterId, Faults faults, ClassicActorSystemProvider system) {
         this.clusterId = clusterId;
         this.faults = faults;
@@ -53,7 +57,10 @@ final class ClusterIdFilter {
                 .orElse(response);
     }
 
-    /** A broker without a cluster rejects the call too, since a stream would outlive its joining another cluster. */
+    /**
+     * Returns the error for a call, if any. A broker without a cluster rejects calls too, because it might join a
+     * different cluster while a stream is open.
+     */
     private static Optional<Failure> rejection(HttpRequest request, String expected, Optional<String> own) {
         if (own.isEmpty()) {
             return request.getUri().path().equals(HEALTH_PATH)

@@ -6,14 +6,14 @@ import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.BrokerSetting;
 import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
-import io.millrace.protocol.v1.GivenSettings;
+import io.millrace.protocol.v1.ConfigOverrides;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.stream.Collectors;
 
-/** Settings of brokers, as the public API has them. */
+/** Conversions between broker settings and their protobuf messages. */
 final class ConfigConversions {
     private ConfigConversions() {}
 
@@ -21,7 +21,7 @@ final class ConfigConversions {
         return request.hasBrokerId() ? OptionalInt.of(request.getBrokerId()) : OptionalInt.empty();
     }
 
-    /** The later one of two names for one setting counts. */
+    /** Returns the settings by normalized key. If two names refer to the same setting, the later one wins. */
     static Map<String, String> settings(AlterBrokerConfigRequest request) {
         return request.getSettingsMap().entrySet().stream()
                 .collect(Collectors.toMap(
@@ -39,12 +39,12 @@ final class ConfigConversions {
                 .setKey(setting.key())
                 .setValue(text(setting.value()))
                 .setOrigin(BrokerSetting.Origin.valueOf(setting.origin().name()))
-                .setWhere(setting.where().orElse(""))
+                .setLocation(setting.location().orElse(""))
                 .setLive(setting.isLive())));
         given.byScope().forEach((scope, own) -> {
-            GivenSettings.Builder one = GivenSettings.newBuilder().putAllSettings(own);
+            ConfigOverrides.Builder one = ConfigOverrides.newBuilder().putAllSettings(own);
             scope.ifPresent(one::setBrokerId);
-            response.addGiven(one);
+            response.addOverrides(one);
         });
         return response.build();
     }

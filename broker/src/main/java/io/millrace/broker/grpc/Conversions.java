@@ -13,7 +13,7 @@ import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.ProduceResponse;
 import io.millrace.protocol.v1.Topic;
 
-/** Metadata as the public API has it. */
+/** Conversions from cluster metadata to protobuf messages. */
 final class Conversions {
     private Conversions() {}
 

@@ -7,9 +7,10 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * How long a call may take: what its {@code grpc-timeout} says, within bounds.
+ * The computation of a call's timeout from its {@code grpc-timeout} header and the configured limits.
  *
- * <p>A little less, in fact: at the deadline the client has hung up, and would never hear what the broker knows about it.
+ * <p>The result is slightly shorter than the client's timeout, so that the broker's error arrives before the client
+ * gives up.
  */
 final class Deadlines {
     private static final long MARGIN_MILLIS_MAX = 200;
@@ -23,33 +24,35 @@ final class Deadlines {
         this.max = settings.requestTimeoutMax();
     }
 
-    /** What a call without a deadline is given. */
+    /** Returns the timeout of a call without a deadline. */
     Duration usual() {
         return otherwise;
     }
 
-    /** Milliseconds that this call may take from now. */
+    /** Returns the call's timeout in milliseconds from now. */
     long timeoutMillis(Metadata call) {
         return timeoutMillis(call, otherwise);
     }
 
-    /** The same; a call without a deadline is given {@code extraMillis} over the usual time. */
+    /** Returns the call's timeout. A call without a deadline gets the default plus {@code extraMillis}. */
     long timeoutMillis(Metadata call, long extraMillis) {
         return timeoutMillis(call, otherwise.plusMillis(extraMillis));
     }
 
-    /** The same; a call without a deadline is given {@code withoutOne}. */
+    /** Returns the call's timeout. A call without a deadline gets {@code fallback}. */
     long timeoutMillis(Metadata call, Duration withoutOne) {
         Optional<Long> given = call.getText("grpc-timeout").flatMap(Deadlines::parseMillis);
         return given.map(this::withMargin).orElseGet(() -> atMost(withoutOne.toMillis()));
     }
 
-    /** Of a request in a stream, which says itself how many milliseconds it may take; 0 if it does not. */
+    /** Returns the timeout of a request in a stream, given its own timeout field, which is 0 if unset. */
     long timeoutMillisOf(int given) {
         return timeoutMillisOf(given, 0);
     }
 
-    /** The same; one that does not say is given {@code extraMillis} over the usual time. */
+    /**
+     * Returns the timeout of a request in a stream. A request without one gets the default plus {@code extraMillis}.
+     */
     long timeoutMillisOf(int given, long extraMillis) {
         return given == 0 ? atMost(otherwise.toMillis() + extraMillis) : withMargin(Integer.toUnsignedLong(given));
     }
@@ -62,7 +65,7 @@ final class Deadlines {
         return Math.min(millis, max.toMillis());
     }
 
-    /** At most eight digits and a unit, as the gRPC protocol has it; anything else counts as none. */
+    /** Parses a gRPC timeout, which is at most eight digits and a unit. Returns empty for anything else. */
     static Optional<Long> parseMillis(String text) {
         if (!TIMEOUT.matcher(text).matches()) {
             return Optional.empty();

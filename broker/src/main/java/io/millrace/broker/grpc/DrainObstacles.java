@@ -12,14 +12,18 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Why a broker that is drained does not get empty, if something is in the way, in words. */
+/** Human-readable reasons why the drain of a broker cannot complete. */
 final class DrainObstacles {
     private final ClusterMetadata metadata;
     private final LeaderView leaders;
-    /** By the name of the partition. */
+    /** The reason why each partition cannot be reassigned, by partition name. */
     private final Map<String, String> stuck = new HashMap<>();
 
-    /** @param alive brokers that can be reached */
+    /**
+     * Computes the reasons.
+     *
+     * @param alive the reachable brokers
+     */
     DrainObstacles(ClusterMetadata metadata, LeaderView leaders, Set<Integer> alive) {
         this.metadata = metadata;
         this.leaders = leaders;
@@ -30,7 +34,10 @@ final class DrainObstacles {
         }
     }
 
-    /** The first partition that cannot leave, and how many more there are; empty if all can, or the broker is not drained. */
+    /**
+     * Describes the first blocked partition and counts the others. Returns empty if none is blocked or the broker is
+     * not draining.
+     */
     Optional<String> of(int broker) {
         if (!metadata.draining().contains(broker)) {
             return Optional.empty();
@@ -44,11 +51,11 @@ final class DrainObstacles {
             }
         }
         int more = found.size() - 1;
-        return found.stream().findFirst().map(first -> first + (more > 0 ? "; and " + more + " more like it" : ""));
+        return found.stream().findFirst().map(first -> first + (more > 0 ? "; and " + more + " more" : ""));
     }
 
     private Optional<String> obstacle(TopicMetadata topic, int partition) {
-        String withoutLeader = MoveUnderWay.waitsFor(topic, partition, leaders);
+        String withoutLeader = MoveUnderWay.blockedReason(topic, partition, leaders);
         String name = topic.name() + "-" + partition;
         return withoutLeader.isEmpty()
                 ? Optional.ofNullable(stuck.get(name)).map(why -> name + ": " + why)

@@ -16,20 +16,27 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What to say of whatever was thrown: a {@link Failure} as it is, a fault of ours by the number of its incident. */
+/**
+ * The mapping from exceptions to API errors. An {@link Failure} is passed through. Any other exception is logged, and
+ * reported with an incident id.
+ */
 public final class Faults {
     private static final Logger LOG = LoggerFactory.getLogger(Faults.class);
 
     private final Consumer<String> told;
 
-    /** @param told hears the reason of each failure that a client is told of */
+    /**
+     * Creates a mapper.
+     *
+     * @param errorListener receives the reason of each error that is returned to a client
+     */
     Faults(Consumer<String> told) {
         this.told = told;
     }
 
     Failure failureOf(Throwable thrown) {
         if (FailureException.unwrap(thrown) instanceof CancellationException) {
-            return new Failure.DeadlinePassed(); // Whoever asked has gone: nobody hears it, and it is not counted.
+            return new Failure.DeadlinePassed(); // The caller is gone, so this error is neither delivered nor counted.
         }
         Failure failure = recognized(thrown);
         told.accept(Statuses.tell(failure).reason().name());
@@ -50,10 +57,10 @@ public final class Faults {
     }
 
     static Failure malformed(InvalidProtocolBufferException thrown) {
-        return new Failure.InvalidRequest("message", "is not what the protocol defines: " + thrown.getMessage());
+        return new Failure.InvalidRequest("message", "is not a valid protobuf message: " + thrown.getMessage());
     }
 
-    /** For the handlers that Akka gRPC generates. */
+    /** Returns the exception handler for the code that Akka gRPC generates. */
     Function<ActorSystem, Function<Throwable, Trailers>> handler() {
         return system -> this::trailersOf;
     }
@@ -62,14 +69,15 @@ public final class Faults {
         Throwable cause = FailureException.unwrap(thrown);
         if (cause instanceof GrpcServiceException grpc) {
             return new Trailers(
-                    grpc.status(), grpc.metadata()); // Akka gRPC's own: a malformed frame, an unknown encoding.
+                    // Thrown by Akka gRPC for a malformed frame or an unknown encoding.
+                    grpc.status(), grpc.metadata());
         }
         if (cause instanceof PeerClosedStreamException || cause instanceof StreamTcpException) {
             return new Trailers(
-                    Status.CANCELLED); // The client has gone, or waits no longer: no fault, and nobody listens.
+                    Status.CANCELLED); // The client disconnected or cancelled the call, which is not a broker error.
         }
         if (cause instanceof UnsupportedOperationException) {
-            // What the generated handler throws for a method that the service does not have.
+            // The generated handler throws this for an unknown method.
             return new Trailers(Status.UNIMPLEMENTED.withDescription(cause.getMessage()));
         }
         return Statuses.trailers(failureOf(cause));

@@ -19,9 +19,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
 
-/** What a replica read of one partition, as a client wants it: plain records, or batches, which are not looked into. */
+/** The data fetched from one partition, in the format that the client requested: decoded records or opaque batches. */
 final class FetchAnswer {
-    /** Of the objects that a record consists of. */
+    /** The approximate heap overhead of a decoded record, in bytes. */
     private static final int RECORD_OVERHEAD = 128;
 
     private final List<Record> records;
@@ -37,8 +37,11 @@ final class FetchAnswer {
     }
 
     /**
-     * @param offset that was asked for
-     * @param bytesMax of plain records, of which there is one at least: compressed ones take more room than their batch
+     * Converts a partition's response.
+     *
+     * @param offset the requested offset
+     * @param bytesMax the limit for decoded records, which can be larger than their compressed batch; at least one
+     *     record is returned
      */
     static FetchAnswer of(PartitionReply.Fetched fetched, FetchRequest.Format format, long offset, int bytesMax) {
         LogSlice read = fetched.batches();
@@ -46,8 +49,7 @@ final class FetchAnswer {
             return new FetchAnswer(List.of(), ByteString.EMPTY, offset, fetched);
         }
         if (format == FetchRequest.Format.RECORD_BATCHES) {
-            // The very bytes that were replicated; nobody writes to them any more. They are strung together, not
-            // copied.
+            // These are the replicated bytes, which no longer change. They are concatenated without copying.
             List<ByteString> pieces = read.pieces().stream()
                     .map(piece ->
                             UnsafeByteOperations.unsafeWrap(piece.array(), piece.arrayOffset(), piece.sizeBytes()))
@@ -61,18 +63,22 @@ final class FetchAnswer {
         return new FetchAnswer(records, ByteString.EMPTY, next, fetched);
     }
 
-    /** Of all records, as they are told. */
+    /** Returns the serialized size of all records. */
     long sizeBytes() {
         return batches.size()
                 + records.stream().mapToLong(Record::getSerializedSize).sum();
     }
 
-    /** What it takes of the heap, roughly. */
+    /** Returns the approximate heap size. */
     long heapBytes() {
         return sizeBytes() + (long) records.size() * RECORD_OVERHEAD;
     }
 
-    /** @param leader if it is another broker than this one */
+    /**
+     * Builds the response for a single partition.
+     *
+     * @param leader the leader, if it is another broker
+     */
     FetchResponse response(PartitionTarget target, OptionalInt leader) {
         FetchResponse.Builder response = FetchResponse.newBuilder();
         leader.ifPresent(response::setLeader);
@@ -129,7 +135,11 @@ final class FetchAnswer {
         return records;
     }
 
-    /** @param copies not to keep all that was decompressed along with it */
+    /**
+     * Converts the current record.
+     *
+     * @param copy whether to copy the bytes, so that the record does not retain the whole decompressed buffer
+     */
     private static Record toRecord(RecordCursor cursor, boolean copies) {
         Record.Builder record = Record.newBuilder()
                 .setOffset(cursor.offset())

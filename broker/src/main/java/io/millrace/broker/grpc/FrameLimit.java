@@ -26,12 +26,12 @@ import java.util.List;
 import java.util.zip.GZIPInputStream;
 
 /**
- * Holds each gRPC message of a request to a size, as Akka gRPC does not.
+ * A size limit for each gRPC message of a request, which Akka gRPC does not provide.
  *
- * <p>A message on the wire is a frame: one byte that says whether it is compressed, four with its length, and so many bytes. The
- * length is enough to refuse an oversized message before a byte of it has been kept. Compressed messages are
- * inflated here, and only as far as the limit, since a few kilobytes of gzip can stand for gigabytes; behind this the
- * request is plain.
+ * <p>On the wire, a message is a frame: a compression flag of one byte, a length of four bytes, and the payload. An
+ * oversized message is rejected by its length, before any of it is buffered. Compressed messages are inflated here, and
+ * only up to the limit, because a few kilobytes of gzip can expand to gigabytes. Later stages see an uncompressed
+ * request.
  */
 final class FrameLimit {
     private static final String ENCODING = "grpc-encoding";
@@ -45,9 +45,10 @@ final class FrameLimit {
     }
 
     /**
-     * The same request, without compression; reading it fails where a message is too large, or there is no memory for it.
+     * Returns the request without compression. Reading its entity fails if a message is too large or does not fit into
+     * memory.
      *
-     * @param memory what its messages are held in
+     * @param memory the lease that accounts for its messages
      */
     HttpRequest applyTo(HttpRequest request, RequestMemory.Hold memory) {
         boolean gzip = request.getHeader(ENCODING)
@@ -76,8 +77,9 @@ final class FrameLimit {
     }
 
     /**
-     * The entity's bytes through {@link Frames}. After a failure, here or behind, what still comes is read and dropped, to an extent:
-     * giving the entity up at once would make Akka HTTP reset the stream, and the client would hear CANCELLED instead of why.
+     * A stage that passes the entity's bytes through {@link Frames}. After a failure here or downstream, it reads and
+     * discards a limited amount of further input. Cancelling the entity at once would make Akka HTTP reset the stream,
+     * and the client would see CANCELLED instead of the error.
      */
     private final class Limited extends GraphStage<FlowShape<ByteString, ByteString>> {
         private final Inlet<ByteString> in = Inlet.create("bytes.in");
@@ -122,7 +124,7 @@ final class FrameLimit {
                     @Override
                     public void onDownstreamFinish(Throwable cause) {
                         if (!hasBeenPulled(in)) {
-                            tryPull(in); // to be dropped
+                            tryPull(in); // keep reading in order to discard
                         }
                     }
                 });
@@ -149,7 +151,7 @@ final class FrameLimit {
                         push(out, passed);
                     }
                 } catch (FailureException e) {
-                    frames.forget(); // the client may go on for long
+                    frames.forget(); // free the buffer, because the client may keep sending for a long time
                     fail(out, e);
                     drop(bytes);
                 }
@@ -166,16 +168,16 @@ final class FrameLimit {
         }
     }
 
-    /** Reads the frames' headers as the bytes pass by. */
+    /** An incremental parser of frame headers. */
     private final class Frames {
         private final boolean gzip;
-        /** Of a header, or of a compressed message: what is there so far. */
+        /** The bytes received so far of a header or a compressed message. */
         private ByteString held = ByteString.emptyByteString();
-        /** Bytes of an uncompressed message that may still pass. */
+        /** The number of bytes that remain of the current uncompressed message. */
         private int passing;
 
         private final RequestMemory.Hold memory;
-        /** A compressed message for which there is room. */
+        /** Whether memory is reserved for the current compressed message. */
         private boolean begun;
 
         Frames(boolean gzip, RequestMemory.Hold memory) {
@@ -208,7 +210,10 @@ final class FrameLimit {
             held = ByteString.emptyByteString();
         }
 
-        /** The bytes to go on with; none if the message in {@code held} is not complete. */
+        /**
+         * Processes a complete header. Returns the remaining input, which is empty if the buffered message is
+         * incomplete.
+         */
         private ByteString onHeader(List<ByteString> out) {
             boolean compressed = held.apply(0) != 0;
             long length = 0;
@@ -262,8 +267,8 @@ final class FrameLimit {
                     plain.write(buffer, 0, read);
                 }
             } catch (IOException e) {
-                String why = e instanceof EOFException ? "it breaks off" : e.getMessage();
-                throw new Failure.InvalidRequest("grpc-encoding", "the message is not gzip: " + why).asException();
+                String why = e instanceof EOFException ? "the data is truncated" : e.getMessage();
+                throw new Failure.InvalidRequest("grpc-encoding", "the message is not valid gzip: " + why).asException();
             }
             return plain.toByteArray();
         }

@@ -21,7 +21,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** Groups as the public API has them. */
+/** Conversions from group state to protobuf messages. */
 final class GroupConversions {
     private GroupConversions() {}
 
@@ -81,7 +81,7 @@ final class GroupConversions {
         return GroupMember.newBuilder()
                 .setMemberId(id)
                 .setMemberEpoch(member.epoch())
-                .setMembership(io.millrace.protocol.v1.Membership.newBuilder()
+                .setSubscription(io.millrace.protocol.v1.MemberSubscription.newBuilder()
                         .addAllTopics(membership.topics())
                         .setPattern(membership.pattern())
                         .setInstanceId(membership.instanceId())
@@ -91,7 +91,7 @@ final class GroupConversions {
                         .setRebalanceTimeoutMillis((int) membership.rebalanceTimeoutMillis()))
                 .addAllAssignment(partitions(member.ownedSince().keySet(), names))
                 .addAllRevoking(partitions(member.revokingSince().keySet(), names))
-                .setAway(member.away())
+                .setTemporarilyLeft(member.away())
                 .build();
     }
 

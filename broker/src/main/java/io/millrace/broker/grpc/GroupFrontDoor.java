@@ -49,7 +49,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
 
-/** Members of consumer groups, and those who look after groups: checks what they ask, and asks the coordinators. */
+/**
+ * The gRPC service for consumer groups and their administration. It validates requests and forwards them to the
+ * coordinators.
+ */
 final class GroupFrontDoor implements GroupServicePowerApi {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final long PATIENCE_MILLIS = 3_000;
@@ -58,7 +61,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
     private static final int TOPICS_MAX = 1_000;
     private static final int PARTITIONS_MAX = 10_000;
     private static final int METADATA_BYTES_MAX = 4_096;
-    /** It must fit into a frame between brokers, with room to spare. */
+    /** The size limit of a request, which must fit easily into an inter-broker frame. */
     private static final int REQUEST_BYTES_MAX = 1 << 20;
 
     private static final long SESSION_MILLIS_USUAL = 30_000;
@@ -76,7 +79,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
         this.deadlines = deadlines;
     }
 
-    // -------------------------------------------------------------------------------------------------------- members
+    // Members.
 
     @Override
     public CompletionStage<HeartbeatResponse> heartbeat(HeartbeatRequest request, Metadata metadata) {
@@ -84,7 +87,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
         checkName("member_id", request.getMemberId());
         checkSize(request.getSerializedSize());
         long wait = Integer.toUnsignedLong(request.getMaxWaitMillis());
-        check(request.getMemberEpoch() >= 0, "member_epoch", "is 0 or more");
+        check(request.getMemberEpoch() >= 0, "member_epoch", "must not be negative");
         Set<PartitionKey> owned = new TreeSet<>();
         for (TopicPartitions of : request.getOwnedList()) {
             of.getPartitionsList().forEach(partition -> owned.add(new PartitionKey(of.getTopicId(), partition)));
@@ -93,7 +96,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
                 request.getGroup(),
                 request.getMemberId(),
                 request.getMemberEpoch(),
-                request.hasMembership() ? Optional.of(membership(request.getMembership())) : Optional.empty(),
+                request.hasSubscription() ? Optional.of(membership(request.getSubscription())) : Optional.empty(),
                 owned);
         return groups.ask(
                         request.getGroup(),
@@ -110,8 +113,8 @@ final class GroupFrontDoor implements GroupServicePowerApi {
                         .build());
     }
 
-    private static Membership membership(io.millrace.protocol.v1.Membership given) {
-        check(given.getTopicsCount() <= TOPICS_MAX, "topics", "are " + TOPICS_MAX + " at most; a pattern takes more");
+    private static Membership membership(io.millrace.protocol.v1.MemberSubscription given) {
+        check(given.getTopicsCount() <= TOPICS_MAX, "topics", "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
         for (String topic : given.getTopicsList()) {
             TopicName.problemWithCreating(topic).ifPresent(problem -> {
                 throw new Failure.InvalidTopicName(topic, problem).asException();
@@ -120,7 +123,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
         check(
                 given.getPattern().length() <= PATTERN_LENGTH_MAX,
                 "pattern",
-                "has " + PATTERN_LENGTH_MAX + " characters at most");
+                "must have at most " + PATTERN_LENGTH_MAX + " characters");
         checkOptional("instance_id", given.getInstanceId());
         checkOptional("rack", given.getRack());
         return new Membership(
@@ -139,7 +142,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
 
     private static long millis(String field, int given, long usual, long max) {
         long millis = Integer.toUnsignedLong(given);
-        check(millis == 0 || (millis >= 1_000 && millis <= max), field, "is 0, or 1000 to " + max);
+        check(millis == 0 || (millis >= 1_000 && millis <= max), field, "must be 0 or between 1000 and " + max);
         return millis == 0 ? usual : millis;
     }
 
@@ -149,13 +152,13 @@ final class GroupFrontDoor implements GroupServicePowerApi {
         checkName("member_id", request.getMemberId());
         return groups.ask(
                         request.getGroup(),
-                        new GroupCommand.Leave(request.getGroup(), request.getMemberId(), request.getKeepPlace()),
+                        new GroupCommand.Leave(request.getGroup(), request.getMemberId(), request.getRetainAssignment()),
                         GroupReply.Done.class,
                         timeout(metadata))
                 .thenApply(done -> LeaveGroupResponse.getDefaultInstance());
     }
 
-    // -------------------------------------------------------------------------------------------------------- offsets
+    // Offsets.
 
     @Override
     public CompletionStage<CommitOffsetsResponse> commitOffsets(CommitOffsetsRequest request, Metadata metadata) {
@@ -163,7 +166,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
         checkOptional("member_id", request.getMemberId());
         checkSize(request.getSerializedSize());
         int count = request.getOffsetsCount();
-        check(count >= 1 && count <= PARTITIONS_MAX, "offsets", "are 1 to " + PARTITIONS_MAX);
+        check(count >= 1 && count <= PARTITIONS_MAX, "offsets", "must have 1 to " + PARTITIONS_MAX + " entries");
         long timeout = timeout(metadata);
         List<CompletionStage<Checked>> checks = new ArrayList<>();
         Set<PartitionKey> seen = new HashSet<>();
@@ -173,7 +176,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
         return all(checks).thenCompose(offsets -> commit(request, offsets, timeout));
     }
 
-    /** One of the two. */
+    /** The validation result for one offset. Exactly one component is present. */
     private record Checked(Optional<GroupCommand.PartitionOffset> offset, Optional<Failure> refusal) {
         static Checked refused(Failure failure) {
             return new Checked(Optional.empty(), Optional.of(failure));
@@ -181,11 +184,11 @@ final class GroupFrontDoor implements GroupServicePowerApi {
     }
 
     private CompletionStage<Checked> checked(PartitionCommit commit, Set<PartitionKey> seen, long patienceMillis) {
-        check(commit.getOffset() >= 0, "offset", "is 0 or more");
+        check(commit.getOffset() >= 0, "offset", "must not be negative");
         check(
                 commit.getMetadata().getBytes(StandardCharsets.UTF_8).length <= METADATA_BYTES_MAX,
                 "metadata",
-                "has " + METADATA_BYTES_MAX + " bytes at most");
+                "must have at most " + METADATA_BYTES_MAX + " bytes");
         PartitionTarget target;
         try {
             TopicMetadata topic = consumed(topics.metadata(), commit.getTopic(), commit.getTopicId());
@@ -193,7 +196,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
         } catch (FailureException e) {
             return CompletableFuture.completedFuture(Checked.refused(e.failure()));
         }
-        check(seen.add(target.key()), "offsets", target + " is there twice");
+        check(seen.add(target.key()), "offsets", target + " is listed twice");
         return logEnds.problemWith(commit.getOffset(), target, patienceMillis)
                 .thenApply(problem -> problem.isPresent()
                         ? Checked.refused(problem.get())
@@ -216,7 +219,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
                                 request.getMemberId(),
                                 request.getMemberEpoch(),
                                 good,
-                                request.getAllowBack()),
+                                request.getAllowRewind()),
                         GroupReply.OffsetsCommitted.class,
                         timeoutMillis)
                 .thenApply(committed -> {
@@ -282,7 +285,10 @@ final class GroupFrontDoor implements GroupServicePowerApi {
                         .build());
     }
 
-    /** A group commits what it was given records of; the others are to be left behind, or read again, as well. */
+    /**
+     * Returns all partitions of the given partitions' topics. A group commits only partitions from which it has read,
+     * but a reset must cover the others too.
+     */
     private List<PartitionTarget> allOfTheirTopics(List<PartitionTarget> partitions) {
         return targets(partitions.stream()
                 .map(PartitionTarget::topic)
@@ -301,7 +307,7 @@ final class GroupFrontDoor implements GroupServicePowerApi {
                         OptionalLong.of(request.getTimestampMillis()),
                         found -> found.atTimestamp().map(at -> at.offset()).orElse(found.highWatermark()));
             case OFFSET -> {
-                check(request.getOffset() >= 0, "offset", "is 0 or more");
+                check(request.getOffset() >= 0, "offset", "must not be negative");
                 yield new Groups.Destination(
                         none,
                         range ->
@@ -313,11 +319,11 @@ final class GroupFrontDoor implements GroupServicePowerApi {
         };
     }
 
-    // ----------------------------------------------------------------------------------------- looking after them
+    // Administration.
 
     @Override
     public CompletionStage<ListGroupsResponse> listGroups(ListGroupsRequest request, Metadata metadata) {
-        topics.metadata(); // or this broker is not ready
+        topics.metadata(); // throws if this broker is not ready
         return groups.list(timeout(metadata)).thenApply(GroupConversions::list);
     }
 
@@ -340,12 +346,12 @@ final class GroupFrontDoor implements GroupServicePowerApi {
                 .thenApply(done -> DeleteGroupResponse.getDefaultInstance());
     }
 
-    // --------------------------------------------------------------------------------------------------------- checks
+    // Validation.
 
     private List<PartitionTarget> targets(List<TopicPartitions> wanted) {
         ClusterMetadata metadata = topics.metadata();
         TreeMap<PartitionKey, PartitionTarget> targets = new TreeMap<>();
-        for (TopicPartitions one : new LinkedHashSet<>(wanted)) { // named a thousand times, it is looked up once
+        for (TopicPartitions one : new LinkedHashSet<>(wanted)) { // look up duplicate entries only once
             TopicMetadata topic = consumed(metadata, one.getTopic(), one.getTopicId());
             List<Integer> numbers = one.getPartitionsList();
             if (numbers.isEmpty()) {
@@ -360,9 +366,9 @@ final class GroupFrontDoor implements GroupServicePowerApi {
     }
 
     /**
-     * Groups have nothing to do with the cluster's own topics.
+     * Looks up a topic that groups may consume, which excludes internal topics.
      *
-     * @param id of the topic that the client means, since another may have its name by now; 0: whichever there is
+     * @param id the expected topic id, because the topic may have been recreated; 0 accepts any
      */
     private static TopicMetadata consumed(ClusterMetadata metadata, String name, long id) {
         return metadata.topic(name)
@@ -387,8 +393,8 @@ final class GroupFrontDoor implements GroupServicePowerApi {
     }
 
     private static void checkOptional(String field, String name) {
-        check(name.length() <= NAME_LENGTH_MAX, field, "has " + NAME_LENGTH_MAX + " characters at most");
-        check(name.chars().noneMatch(Character::isISOControl), field, "has no control characters");
+        check(name.length() <= NAME_LENGTH_MAX, field, "must have at most " + NAME_LENGTH_MAX + " characters");
+        check(name.chars().noneMatch(Character::isISOControl), field, "must not contain control characters");
     }
 
     private static void checkSize(int bytes) {

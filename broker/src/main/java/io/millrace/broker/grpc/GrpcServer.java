@@ -30,7 +30,7 @@ import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.ClusterService;
 import io.millrace.protocol.v1.ClusterServicePowerApiHandlerFactory;
-import io.millrace.protocol.v1.GetLinkResponse;
+import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.GroupServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.MessageService;
@@ -46,21 +46,21 @@ import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
-/** Puts the services together behind the client port. */
+/** The server that exposes all gRPC services on the client port. */
 public final class GrpcServer {
-    /** How long requests may go on after the port was closed. */
+    /** How long requests in flight may continue after the port is closed. */
     private static final Duration DRAIN = Duration.ofSeconds(3);
 
-    /** As long as it takes to tell clients that the broker ends. */
+    /** The drain time of a removed broker, which is just enough to notify clients. */
     private static final Duration DRAIN_REMOVED = Duration.ofMillis(100);
 
     private GrpcServer() {}
 
     /**
-     * What the services stand on.
+     * The dependencies of the services.
      *
-     * @param clusterId empty until this broker has found its cluster
-     * @param errors hears the reason of each failure that a client is told of
+     * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
+     * @param errors receives the reason of each error that is returned to a client
      */
     public record Backend(
             Supplier<Optional<String>> clusterId,
@@ -80,9 +80,9 @@ public final class GrpcServer {
             Consumer<String> errors) {}
 
     /**
-     * Opens the port; closes it at an orderly stop, after what is under way.
+     * Opens the client port. A graceful shutdown closes it and drains the requests in flight.
      *
-     * @param links where clients produce and fetch without gRPC; begins to serve them, and closes them with the port
+     * @param nativeServer the server for the native protocol, which is started and stopped together with the port
      */
     public static CompletionStage<ServerBinding> bind(
             ActorSystem<?> system, LiveSettings live, Backend backend, ClientLinks links) {
@@ -91,9 +91,8 @@ public final class GrpcServer {
                 .newServerAt(
                         settings.frontDoor().address().host(),
                         settings.frontDoor().address().port())
-                // Here, and not for all of the process: a client that would rather speak HTTP/2, as Java's does, is
-                // answered wrongly or
-                // not at all when Akka HTTP takes it at its word in the middle of a connection.
+                // Enable HTTP/2 only for this port. Akka HTTP mishandles the upgrade of an HTTP/1.1 connection, which
+                // clients such as Java's request, and then responds incorrectly or not at all.
                 .withSettings(ServerSettings.create(Adapter.toClassic(system)).withHttp2Enabled(true))
                 .bind(handler(system, live, backend, links))
                 .thenApply(binding -> closing(binding, system));
@@ -138,7 +137,7 @@ public final class GrpcServer {
                 reads,
                 backend.topics(),
                 backend.gateway(),
-                // Those of all connections together are counted by the gateway.
+                // The gateway enforces the limit across all connections.
                 new RequestMemory(() -> live.get().frontDoor().connectionBytesMax(), () -> Long.MAX_VALUE),
                 accounts,
                 leaders,
@@ -146,7 +145,7 @@ public final class GrpcServer {
                 deadlines,
                 faults,
                 settings.frontDoor().streamParallelism(),
-                GetLinkResponse.newBuilder()
+                GetNativeEndpointResponse.newBuilder()
                         .setPort(settings.frontDoor().linkPortForClients(links.port()))
                         .setIdentity(links.identity())
                         .build());
@@ -184,7 +183,7 @@ public final class GrpcServer {
         RequestMemory unbounded = new RequestMemory(() -> Long.MAX_VALUE, () -> Long.MAX_VALUE);
         return new ClusterIdFilter(backend.clusterId(), faults, system).around(request -> {
             String connection = connectionOf(request);
-            // Others are small, and must get through when producers have filled the memory.
+            // Other requests are small, and must still get through when producers have filled the memory.
             RequestMemory.Hold hold = (calls(request, "Produce") ? memory : unbounded).open(connection);
             HttpRequest limited = limit.applyTo(request, hold);
             boolean isOfRecords = calls(request, "Produce") || calls(request, "Fetch") || calls(request, "Subscribe");
@@ -235,7 +234,7 @@ public final class GrpcServer {
     }
 
     @SafeVarargs
-    @SuppressWarnings("varargs") // The callee is ours to trust: it only reads them.
+    @SuppressWarnings("varargs") // The callee only reads the array.
     private static Function<HttpRequest, CompletionStage<HttpResponse>> concat(
             Function<HttpRequest, CompletionStage<HttpResponse>>... handlers) {
         return ServiceHandler.concatOrNotFound(handlers);

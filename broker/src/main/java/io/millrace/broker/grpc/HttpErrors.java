@@ -4,20 +4,27 @@ import io.grpc.Status;
 import io.millrace.broker.Failure;
 import java.util.Map;
 
-/** The table of errors for HTTP: what {@link Statuses} says, with the HTTP status that stands for its code. */
+/**
+ * The mapping of errors for HTTP. It uses the details from {@link Statuses}, and converts the gRPC status code to an
+ * HTTP status.
+ */
 public final class HttpErrors {
     private static final Faults FAULTS = new Faults(reason -> {});
 
     private HttpErrors() {}
 
-    /** @param reason of {@code errors.proto} */
+    /**
+     * An error response.
+     *
+     * @param reason the name of a reason in {@code errors.proto}
+     */
     public record HttpError(int status, String reason, String message, Map<String, String> data) {
         public HttpError {
             data = Map.copyOf(data);
         }
     }
 
-    /** A failure as it is, anything else as a fault of ours, which is logged. */
+    /** Converts an exception. Anything other than an API error is logged and reported as an internal error. */
     public static HttpError of(Throwable thrown) {
         Failure failure = FAULTS.failureOf(thrown);
         Statuses.Told told = Statuses.tell(failure);

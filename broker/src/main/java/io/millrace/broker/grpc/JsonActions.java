@@ -28,8 +28,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 
 /**
- * The administrative calls of the gRPC API for who speaks JSON: the same messages as JSON, through the same services, so
- * with the same checks. A call that is to be there as well gets a line in {@link #over}, and its page in {@code openapi.yaml}.
+ * The administrative gRPC calls as JSON actions. They use the same messages and services, and therefore the same
+ * validation. To add a call, register it in {@link #over} and document it in {@code openapi.yaml}.
  */
 public final class JsonActions {
     private static final Metadata NO_DEADLINE = new MetadataBuilder().build();
@@ -70,11 +70,11 @@ public final class JsonActions {
     }
 
     /**
-     * Fails with a {@link io.millrace.broker.FailureException}.
+     * Performs an action. The stage may fail with an {@link io.millrace.broker.FailureException}.
      *
      * @param json the request
-     * @return the response's fields
-     * @throws io.millrace.broker.FailureException if it cannot be done
+     * @return the fields of the response
+     * @throws io.millrace.broker.FailureException if the request is invalid
      */
     public CompletionStage<Map<String, Object>> perform(String name, String json) {
         Action action = actions.get(name);
@@ -84,7 +84,7 @@ public final class JsonActions {
         return action.perform(json).thenApply(ProtoJson::fields);
     }
 
-    @SuppressWarnings("unchecked") // A builder of one type of message builds that type.
+    @SuppressWarnings("unchecked") // A message's builder builds the same message type.
     private <Q extends Message> void add(
             String name, Q empty, BiFunction<Q, Metadata, ? extends CompletionStage<? extends Message>> call) {
         actions.put(name, json -> call.apply((Q) parse(empty.newBuilderForType(), json), NO_DEADLINE));
@@ -95,7 +95,7 @@ public final class JsonActions {
             JsonFormat.parser().merge(json, builder);
             return builder.build();
         } catch (InvalidProtocolBufferException e) {
-            // The parser below Protobuf's puts the names of its exceptions before what they say.
+            // Strip the exception class name that the underlying JSON parser prepends.
             String problem = String.valueOf(e.getMessage()).replaceFirst("^([a-z]+\\.)+[A-Z]\\w*: ", "");
             throw new Failure.InvalidRequest("body", problem).asException();
         }

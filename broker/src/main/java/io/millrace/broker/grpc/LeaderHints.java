@@ -6,13 +6,13 @@ import io.millrace.broker.routing.PartitionTarget;
 import java.util.OptionalInt;
 
 /**
- * What a client is told that has asked a broker which does not lead the partition: it was answered all the same, but over two brokers, and
- * would not notice.
+ * The source of leader hints for clients. A broker that does not lead a partition forwards the request, and without a
+ * hint the client would not notice the extra hop.
  *
- * @param broker this one
+ * @param broker the id of this broker
  */
 record LeaderHints(LeaderView leaders, int broker) {
-    /** The leader, if it is on another broker and takes requests. */
+    /** Returns the leader if it is on another broker and accepts requests. */
     OptionalInt elsewhere(PartitionTarget partition) {
         return leaders.leaderOf(partition.key())
                 .filter(leader -> leader.readyRef() != null)

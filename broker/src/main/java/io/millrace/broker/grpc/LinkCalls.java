@@ -28,12 +28,17 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
 
-/** {@code ProduceStream} and {@code FetchStream} over links: the same requests, answered by the same services. */
+/**
+ * {@code ProduceStream} and {@code FetchStream} over the native protocol, with the same messages and services as gRPC.
+ */
 final class LinkCalls implements LinkService {
-    /** Nothing counts what is kept of these until they are complete. A thousand partitions fit in. */
+    /**
+     * The size limit of a fetch request, which is not accounted for while it arrives. It is enough for 1,000
+     * partitions.
+     */
     private static final int FETCH_BYTES_MAX = 64 << 10;
 
-    /** Of {@code correlation_id}, which is the first field of requests, and comes first. */
+    /** The protobuf tag of {@code correlation_id}, which is the first field of every request. */
     private static final int ID_TAG = 1 << 3;
 
     private final MessageFrontDoor messages;
@@ -92,14 +97,18 @@ final class LinkCalls implements LinkService {
             stopping = true;
         }
 
-        /** @throws FailureException if there is no room */
+        /**
+         * Reserves memory for an incoming request.
+         *
+         * @throws FailureException if there is not enough
+         */
         abstract void reserve(int bytes);
 
         @Override
         public Reply refusal(ByteBuffer start) {
             Failure why = refusal;
             if (why == null) {
-                throw new IllegalStateException("nothing was refused");
+                throw new IllegalStateException("no request was rejected");
             }
             return reply(new Answer<>(failed(idIn(start), why.asException()), () -> {}));
         }
@@ -131,7 +140,7 @@ final class LinkCalls implements LinkService {
     private final class Produces extends Requests<ProduceStreamRequest> {
         private final String client;
         private final ClientWrites writes;
-        /** Of requests until they are passed on, in their order. */
+        /** The memory leases of the requests that have not been dispatched yet, in order. */
         private final Queue<RequestMemory.Hold> holds = new ConcurrentLinkedQueue<>();
 
         private volatile boolean ended;
@@ -148,7 +157,7 @@ final class LinkCalls implements LinkService {
             hold.begins(bytes);
             holds.add(hold);
             if (ended) {
-                releaseAll(); // another thread has ended it while this one still reads
+                releaseAll(); // another thread closed the session while this one was reading
             }
         }
 
@@ -161,7 +170,7 @@ final class LinkCalls implements LinkService {
             }
         }
 
-        /** From here on it is counted with all that waits for a leader. */
+        /** Releases the oldest lease. From here on, its request is accounted for as waiting for a leader. */
         private void release() {
             RequestMemory.Hold first = holds.poll();
             if (first != null) {
@@ -198,7 +207,7 @@ final class LinkCalls implements LinkService {
 
     private final class Fetches extends Requests<FetchStreamRequest> {
         private final ClientReads client;
-        /** Where answers come from that the socket does not have yet. */
+        /** The file slices of responses that have not been written to the socket yet. */
         private final Set<FileSlice> sending = ConcurrentHashMap.newKeySet();
 
         private volatile boolean ended;
@@ -210,14 +219,15 @@ final class LinkCalls implements LinkService {
 
         @Override
         void reserve(int bytes) {
-            // They are small, and must get through when producers have filled the memory.
+            // Fetch requests are small, and must still get through when producers have filled the memory.
         }
 
         @Override
         public CompletionStage<Reply> answer(ByteBuffer request) {
             return reads.fetchOne(parse(request), client).thenApply(answer -> {
                 FileSlice files = answer.files();
-                // If they are gone from the log since they were found, the client asks again, and is told.
+                // If the files were deleted since the read, the response is empty, and the client's next fetch gets the
+                // error.
                 return files != null && files.open() ? reply(answer, files) : reply(answer);
             });
         }
@@ -225,7 +235,7 @@ final class LinkCalls implements LinkService {
         private Reply reply(Answer<FetchStreamResponse> answer, FileSlice files) {
             sending.add(files);
             if (ended) {
-                files.close(); // another thread has ended it meanwhile
+                files.close(); // another thread closed the session meanwhile
             }
             return new Reply(List.of(headOf(answer.message(), files.sizeBytes())), files, () -> {
                 sending.remove(files);
@@ -234,7 +244,7 @@ final class LinkCalls implements LinkService {
             });
         }
 
-        /** The message but for its batches, which follow as its last field. */
+        /** Encodes the response without its batches, which follow as the last field. */
         private static ByteBuffer headOf(FetchStreamResponse answer, int batchesBytes) {
             FetchResponse response = answer.getResponse();
             int field = CodedOutputStream.computeTagSize(FetchResponse.RECORD_BATCHES_FIELD_NUMBER)
@@ -250,7 +260,7 @@ final class LinkCalls implements LinkService {
                 out.writeUInt32NoTag(batchesBytes);
                 out.flush();
             } catch (IOException e) {
-                throw new UncheckedIOException(e); // Nothing here does I/O.
+                throw new UncheckedIOException(e); // Cannot happen, because the output is in memory.
             }
             return ByteBuffer.wrap(head.toByteArray());
         }

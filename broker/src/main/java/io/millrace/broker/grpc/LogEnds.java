@@ -17,7 +17,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** Where partitions end. An end moves up only, so one that is known answers for all offsets before it. Thread-safe. */
+/**
+ * A cache of the partitions' high watermarks. A high watermark only increases, so a cached one validates all offsets up
+ * to it. Thread-safe.
+ */
 final class LogEnds {
     private static final int KNOWN_MAX = 10_000;
 
@@ -29,11 +32,12 @@ final class LogEnds {
     }
 
     /**
-     * Why the offset cannot be committed: it is beyond the end, or, if it is also beyond what was known of that, the leader does not say. A
-     * group that went on beyond the end would skip records; one that commits a moment later only handles some again if it fails meanwhile.
+     * Checks that an offset may be committed. The check fails if the offset is beyond the high watermark, or if it is
+     * beyond the cached one and the leader does not respond. A commit beyond the end would make the group skip records,
+     * whereas a delayed commit at worst causes reprocessing.
      *
-     * @param timeoutMillis for asking the partition's leader
-     * @return empty if it can
+     * @param timeoutMillis the timeout for querying the partition's leader
+     * @return the error, or empty if the offset is valid
      */
     CompletionStage<Optional<Failure>> problemWith(long offset, PartitionTarget partition, long timeoutMillis) {
         if (known(partition.key()) >= offset) {
@@ -63,14 +67,14 @@ final class LogEnds {
                 : new Failure.NoLeader(partition.topic(), partition.partition(), OptionalInt.empty(), Optional.empty());
     }
 
-    /** -1 if nothing is known of it. */
+    /** Returns the cached high watermark, or -1 if there is none. */
     long known(PartitionKey partition) {
         return known.getOrDefault(partition, -1L);
     }
 
     void note(PartitionKey partition, long end) {
         if (known.size() >= KNOWN_MAX) {
-            known.clear(); // they are only asked once more
+            known.clear(); // costs only one more query per partition
         }
         if (known(partition) < end) {
             known.merge(partition, end, Math::max);

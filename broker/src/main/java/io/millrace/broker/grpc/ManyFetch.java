@@ -12,26 +12,38 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One fetch of several partitions. All are asked at once for what they have. If that is not enough, they are asked again, to
- * answer as soon as they have more: the first that does ends the wait of all. A partition that does not answer – it may have
- * no leader – is waited for until {@link #hurry}.
+ * A fetch from several partitions. It first queries all of them without waiting. If they return too little, it sends
+ * delayed fetches, and the first one that returns ends the wait for all. It waits for a partition that does not
+ * respond, for example for lack of a leader, only until {@link #hurry} is called.
  *
- * <p>For any thread.
+ * <p>Thread-safe.
  */
 final class ManyFetch {
-    /** Sends one fetch of one partition. */
+    /** The sender of single-partition fetches. */
     interface Sender {
-        /** @param waits until there are {@code minBytes}, or the time for that is over */
+        /**
+         * Sends a fetch.
+         *
+         * @param waits whether the fetch waits for {@code minBytes}, up to the request's maximum wait
+         */
         Asked send(PartitionTarget target, long offset, int maxBytes, int minBytes, boolean waits);
     }
 
-    /** @param cancel nobody waits for the answer any more */
+    /**
+     * A single-partition fetch in flight.
+     *
+     * @param cancel cancels the fetch
+     */
     record Asked(CompletionStage<PartitionReply> answer, Runnable cancel) {}
 
-    /** What became of one partition: what it has, or why there is nothing. */
+    /** The result for one partition, which is either data or an error. */
     record Outcome(Wish wish, PartitionReply.@Nullable Fetched fetched, @Nullable Failure failure) {}
 
-    /** @param target empty if there is no such partition, which {@code problem} says */
+    /**
+     * One partition to fetch.
+     *
+     * @param target null if the partition does not exist; {@code problem} then has the error
+     */
     record Wish(
             String topic,
             int partition,
@@ -42,7 +54,7 @@ final class ManyFetch {
 
     private static final class Slot {
         final Wish wish;
-        /** Asked and not answered. */
+        /** Whether a fetch is in flight. */
         boolean isOpen;
 
         @Nullable Asked asked;
@@ -71,13 +83,17 @@ final class ManyFetch {
     private final Sender sender;
     private final Function<Throwable, Failure> failureOf;
     private final CompletableFuture<List<Outcome>> result = new CompletableFuture<>();
-    /** Those that have not answered are not waited for. */
+    /** Whether partitions that have not responded yet are skipped. */
     private boolean impatient;
 
     private boolean waitOver;
     private boolean over;
 
-    /** @param mayWait whether there is time to wait for more than there is */
+    /**
+     * Creates a fetch.
+     *
+     * @param mayWait whether the request allows waiting for more records
+     */
     ManyFetch(List<Wish> wishes, int minBytes, boolean mayWait, Sender sender, Function<Throwable, Failure> failureOf) {
         this.slots = wishes.stream().map(Slot::new).toList();
         this.minBytes = minBytes;
@@ -86,14 +102,14 @@ final class ManyFetch {
         this.failureOf = failureOf;
     }
 
-    /** Once. Never fails. */
+    /** Starts the fetch. Must be called only once. The stage never fails. */
     synchronized CompletionStage<List<Outcome>> begin() {
         slots.stream().filter(slot -> !slot.hasAnswered()).forEach(slot -> ask(slot, false));
         proceed();
         return result;
     }
 
-    /** From now on who has not answered yet holds up nobody. */
+    /** Stops waiting for the partitions that have not responded yet. */
     synchronized void hurry() {
         impatient = true;
         proceed();
@@ -114,7 +130,7 @@ final class ManyFetch {
     private synchronized void answered(
             Slot slot, @Nullable PartitionReply reply, @Nullable Throwable thrown, boolean waited) {
         if (over) {
-            return; // cancelled, or too late
+            return; // cancelled or too late
         }
         slot.isOpen = false;
         if (reply instanceof PartitionReply.Fetched fetched) {

@@ -16,10 +16,10 @@ import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
-import io.millrace.protocol.v1.GetLinkRequest;
-import io.millrace.protocol.v1.GetLinkResponse;
-import io.millrace.protocol.v1.GetOffsetsRequest;
-import io.millrace.protocol.v1.GetOffsetsResponse;
+import io.millrace.protocol.v1.GetNativeEndpointRequest;
+import io.millrace.protocol.v1.GetNativeEndpointResponse;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.InitProducerRequest;
 import io.millrace.protocol.v1.InitProducerResponse;
 import io.millrace.protocol.v1.MessageServicePowerApi;
@@ -33,10 +33,13 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** Writing and reading records. */
+/** The gRPC service for producing and fetching records. */
 final class MessageFrontDoor implements MessageServicePowerApi {
     private static final long NOTHING_WRITTEN = -1;
-    /** Smaller answers to writes are bounded by their number, and get through when readers have filled the memory. */
+    /**
+     * Smaller produce responses are not accounted for. Their number is bounded, and they must still get through when
+     * consumers have filled the memory.
+     */
     private static final long COUNTED_BYTES_MIN = 1 << 10;
 
     private final ProduceIntake intake;
@@ -50,7 +53,7 @@ final class MessageFrontDoor implements MessageServicePowerApi {
     private final Deadlines deadlines;
     private final Faults faults;
     private final int streamParallelism;
-    private final GetLinkResponse link;
+    private final GetNativeEndpointResponse link;
 
     private final SharedKillSwitch stopping = KillSwitches.shared("streams");
     private final SharedKillSwitch stoppingReads = KillSwitches.shared("subscriptions");
@@ -67,7 +70,7 @@ final class MessageFrontDoor implements MessageServicePowerApi {
             Deadlines deadlines,
             Faults faults,
             int streamParallelism,
-            GetLinkResponse link) {
+            GetNativeEndpointResponse link) {
         this.intake = intake;
         this.reads = reads;
         this.topics = topics;
@@ -82,7 +85,10 @@ final class MessageFrontDoor implements MessageServicePowerApi {
         this.link = link;
     }
 
-    /** Ends all streams; those that write when what they have sent is answered, those that read with the word that there would be more. */
+    /**
+     * Ends all streams. Produce streams complete after the responses to their requests in flight. Read streams fail at
+     * once with a retriable error.
+     */
     void stop() {
         stopping.shutdown();
         stoppingReads.abort(Failure.BrokerNotReady.STOPPING.asException());
@@ -92,7 +98,7 @@ final class MessageFrontDoor implements MessageServicePowerApi {
         return new ClientWrites(gateway, pending, accounts.accountOf(metadata));
     }
 
-    /** For the requests on one link. */
+    /** Creates the write context for a native connection. */
     ClientWrites writesFor(String connection) {
         return new ClientWrites(gateway, pending, accounts.open(connection));
     }
@@ -114,7 +120,10 @@ final class MessageFrontDoor implements MessageServicePowerApi {
         }
     }
 
-    /** Begins one after the other, so that a partition's requests reach its router in order; answers as they come. */
+    /**
+     * Dispatches requests sequentially, so that each partition's requests reach its router in order. Responses are sent
+     * in completion order.
+     */
     @Override
     public Source<ProduceStreamResponse, NotUsed> produceStream(
             Source<ProduceStreamRequest, NotUsed> requests, Metadata metadata) {
@@ -126,7 +135,7 @@ final class MessageFrontDoor implements MessageServicePowerApi {
     }
 
     CompletionStage<Answer<ProduceStreamResponse>> produceOne(ProduceStreamRequest request, ClientWrites writes) {
-        long id = request.getCorrelationId(); // all that is kept of the request while it waits for its answer
+        long id = request.getCorrelationId(); // retain only the id, not the request, while waiting for the response
         AnswerMemory.Room room = writes.room();
         try {
             return produce(request.getRequest(), deadlines.timeoutMillisOf(request.getTimeoutMillis()), writes, room)
@@ -138,7 +147,7 @@ final class MessageFrontDoor implements MessageServicePowerApi {
         }
     }
 
-    /** The answer has its room before anything is written: afterwards it could not be refused. */
+    /** Reserves the response's memory before writing, because the request cannot be rejected afterwards. */
     private CompletionStage<ProduceResponse> produce(
             ProduceRequest request, long timeoutMillis, ClientWrites writes, AnswerMemory.Room room) {
         ProduceIntake.Accepted accepted = intake.accept(request);
@@ -150,7 +159,10 @@ final class MessageFrontDoor implements MessageServicePowerApi {
                         .thenApply(reply -> produced(accepted, reply));
     }
 
-    /** Of a request of which nothing was written; OVERLOADED in its place if there is no room to tell of its bad messages. */
+    /**
+     * Builds the error response for a request that wrote nothing. Returns OVERLOADED instead if there is no memory for
+     * its list of invalid messages.
+     */
     private ProduceStreamResponse refusal(long id, RuntimeException why, AnswerMemory.Room room) {
         room.release();
         ProduceStreamResponse refusal = failed(id, why);
@@ -173,7 +185,7 @@ final class MessageFrontDoor implements MessageServicePowerApi {
 
     @Override
     public CompletionStage<InitProducerResponse> initProducer(InitProducerRequest request, Metadata metadata) {
-        topics.metadata(); // or this broker is not ready
+        topics.metadata(); // throws if this broker is not ready
         return producerIds.next().thenApply(id -> InitProducerResponse.newBuilder()
                 .setProducerId(id)
                 .build());
@@ -196,12 +208,12 @@ final class MessageFrontDoor implements MessageServicePowerApi {
     }
 
     @Override
-    public CompletionStage<GetLinkResponse> getLink(GetLinkRequest request, Metadata metadata) {
+    public CompletionStage<GetNativeEndpointResponse> getNativeEndpoint(GetNativeEndpointRequest request, Metadata metadata) {
         return CompletableFuture.completedFuture(link);
     }
 
     @Override
-    public CompletionStage<GetOffsetsResponse> getOffsets(GetOffsetsRequest request, Metadata metadata) {
+    public CompletionStage<ListOffsetsResponse> listOffsets(ListOffsetsRequest request, Metadata metadata) {
         return reads.offsets(request, metadata);
     }
 

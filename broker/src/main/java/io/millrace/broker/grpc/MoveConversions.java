@@ -16,22 +16,22 @@ import io.millrace.controller.placement.ReplicaMove;
 import io.millrace.protocol.v1.ListBrokersResponse;
 import io.millrace.protocol.v1.ListReassignmentsResponse;
 import io.millrace.protocol.v1.Move;
-import io.millrace.protocol.v1.MovePlan;
+import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.Reassignment;
 import io.millrace.protocol.v1.RebalanceReplicasResponse;
-import io.millrace.protocol.v1.ReplicaShare;
+import io.millrace.protocol.v1.ReplicaLoad;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
-/** Where replicas are, and where they go, as the public API has it. */
+/** Conversions from replica placement and reassignments to protobuf messages. */
 final class MoveConversions {
     private MoveConversions() {}
 
-    static MovePlan plan(ControllerReply.MovePlan plan) {
-        MovePlan.Builder told = MovePlan.newBuilder().addAllBrokers(shares(plan.before(), plan.after()));
+    static ReassignmentPlan plan(ControllerReply.MovePlan plan) {
+        ReassignmentPlan.Builder told = ReassignmentPlan.newBuilder().addAllBrokers(shares(plan.before(), plan.after()));
         plan.moves().forEach(move -> told.addMoves(move(move)));
         told.addAllWarnings(ReplicationWarnings.of(plan.moves()));
         plan.before().forEach((broker, share) -> told.putReplicasBefore(broker, share.replicas()));
@@ -41,17 +41,17 @@ final class MoveConversions {
 
     static RebalanceReplicasResponse balance(ControllerReply.ReplicasPlanned plan) {
         RebalanceReplicasResponse.Builder told = RebalanceReplicasResponse.newBuilder()
-                .setAdvised(plan.advised())
-                .setUnderWay(plan.underWay())
+                .setRecommended(plan.advised())
+                .setInProgress(plan.underWay())
                 .addAllBrokers(shares(plan.before(), plan.after()));
         plan.moves().forEach(move -> told.addMoves(move(move)));
         return told.build();
     }
 
-    private static List<ReplicaShare> shares(
+    private static List<ReplicaLoad> shares(
             Map<Integer, ReplicaBalancer.Share> before, Map<Integer, ReplicaBalancer.Share> after) {
         return before.entrySet().stream()
-                .map(share -> ReplicaShare.newBuilder()
+                .map(share -> ReplicaLoad.newBuilder()
                         .setBrokerId(share.getKey())
                         .setBefore(held(share.getValue()))
                         .setAfter(held(after.getOrDefault(share.getKey(), share.getValue())))
@@ -59,13 +59,13 @@ final class MoveConversions {
                 .toList();
     }
 
-    private static ReplicaShare.Held held(ReplicaBalancer.Share share) {
-        return ReplicaShare.Held.newBuilder()
+    private static ReplicaLoad.Totals held(ReplicaBalancer.Share share) {
+        return ReplicaLoad.Totals.newBuilder()
                 .setReplicas(share.replicas())
                 .setPreferredLeaders(share.preferred())
                 .setBytesInPerSecond(share.bytesInPerSecond())
                 .setSizeBytes(share.sizeBytes())
-                .setCarried(share.carried())
+                .setRelativeLoad(share.carried())
                 .build();
     }
 
@@ -88,7 +88,7 @@ final class MoveConversions {
                         .addAllReplicas(move.from())
                         .addAllTarget(move.to())
                         .setCause(cause(move.cause()))
-                        .setWaitsFor(move.waitsFor())));
+                        .setBlockedReason(move.blockedReason())));
         return response.build();
     }
 
@@ -96,9 +96,9 @@ final class MoveConversions {
         return switch (cause) {
             case REQUESTED -> Reassignment.Cause.REQUESTED;
             case DRAIN -> Reassignment.Cause.DRAIN;
-            case LOSS -> Reassignment.Cause.LOSS;
+            case BROKER_LOST -> Reassignment.Cause.BROKER_LOST;
             case BALANCE -> Reassignment.Cause.BALANCE;
-            case GROWTH -> Reassignment.Cause.GROWTH;
+            case CLUSTER_GROWTH -> Reassignment.Cause.CLUSTER_GROWTH;
         };
     }
 
@@ -138,9 +138,9 @@ final class MoveConversions {
                     .setRack(broker.rack().orElse(""))
                     .setReplicas(replicas.getOrDefault(id, 0))
                     .setLeaders(led.getOrDefault(id, 0))
-                    .setMoving(moving.getOrDefault(id, 0))
-                    .setVotesOnMetadata(metadata.quorum().includes(id))
-                    .setWaitsFor(obstacles.of(id).orElse("")));
+                    .setReassigning(moving.getOrDefault(id, 0))
+                    .setMetadataVoter(metadata.quorum().includes(id))
+                    .setBlockedReason(obstacles.of(id).orElse("")));
         }
         return response.build();
     }

@@ -32,13 +32,13 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes of a client's request what a leader appends, or says what is wrong with it. All of the checking of records is here:
- * leader and followers trust what has passed.
+ * The validator that turns a produce request into the batches that a leader appends. All record validation happens
+ * here, and leaders and followers trust the result.
  */
 final class ProduceIntake {
     private static final String TIMESTAMP_FIELD = "records.timestamp_millis";
 
-    /** About what it takes on the heap to tell of one. */
+    /** The approximate heap size of one duplicate's entry in the response. */
     private static final long DUPLICATE_BYTES = 40;
 
     private final TopicLookup topics;
@@ -46,12 +46,14 @@ final class ProduceIntake {
     private final int requestBytesMax;
     private final int decompressedBytesMax;
     private final LongSupplier wallClockMillis;
-    /** Of requests without a key, by topic: whose turn it is. */
+    /** The round-robin counter of each topic, for requests without a key. */
     private final Map<Long, AtomicInteger> turns = new ConcurrentHashMap<>();
 
     /**
-     * @param messageBytesMax asked for each request
-     * @param decompressedBytesMax of the records of all compressed batches of a request
+     * Creates a validator.
+     *
+     * @param messageBytesMax supplies the current record size limit; read for each request
+     * @param decompressedBytesMax the limit on the decompressed size of all compressed batches in one request
      */
     ProduceIntake(
             TopicLookup topics,
@@ -67,10 +69,10 @@ final class ProduceIntake {
     }
 
     /**
-     * What may be appended.
+     * A validated request.
      *
-     * @param produce null if not one message is good, so that there is nothing to append
-     * @param tellEach whether the answer has a result for each message
+     * @param produce the request for the partition, or null if no message is valid
+     * @param resultPerMessage whether the response has a result for each message
      */
     record Accepted(
             TopicSettings settings,
@@ -78,7 +80,10 @@ final class ProduceIntake {
             Request.@Nullable Produce produce,
             CheckedMessages messages,
             boolean tellEach) {
-        /** About what its answer may take on the heap: many times the request, if its records are small. */
+        /**
+         * Returns the approximate maximum heap size of the response. With small records, it is many times the size of
+         * the request.
+         */
         long answerBytesMax() {
             long ofDuplicates = settings.deduplication().isPresent() ? DUPLICATE_BYTES * messages.recordCount() : 0;
             return ofDuplicates + (tellEach ? messages.resultsBytes() : 0);
@@ -86,18 +91,18 @@ final class ProduceIntake {
     }
 
     /**
-     * Checks each message, and all of them even if one is bad.
+     * Validates all messages, and continues after an invalid one.
      *
-     * @throws io.millrace.broker.FailureException if the request cannot be taken
+     * @throws io.millrace.broker.FailureException if the request is rejected
      */
     Accepted accept(ProduceRequest request) {
         if (TopicName.isInternal(request.getTopic())) {
-            throw new Failure.InvalidRequest("topic", "the cluster's own topics are written by brokers only")
+            throw new Failure.InvalidRequest("topic", "clients cannot write to internal topics")
                     .asException();
         }
         TopicMetadata topic = topics.topic(request.getTopic());
         if (request.getMode() == ProduceRequest.Mode.UNRECOGNIZED) {
-            throw new Failure.InvalidRequest("mode", "there is no mode " + request.getModeValue()).asException();
+            throw new Failure.InvalidRequest("mode", "unknown mode " + request.getModeValue()).asException();
         }
         TopicSettings settings = TopicSettings.of(topic.settings());
         return switch (request.getPayloadCase()) {
@@ -111,7 +116,11 @@ final class ProduceIntake {
         return request.getMode() == ProduceRequest.Mode.PARTIAL;
     }
 
-    /** @param plainBytes of the good messages, were they not compressed */
+    /**
+     * Builds the validated request.
+     *
+     * @param plainBytes the uncompressed size of the valid messages
+     */
     private Accepted accepted(
             TopicSettings settings,
             PartitionTarget target,
@@ -128,17 +137,17 @@ final class ProduceIntake {
             Payload batches = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
             Payload hashes = Payload.EMPTY;
             if (settings.deduplication().isPresent()) {
-                // What loses duplicates is encoded anew, and may shrink less than it did.
+                // A batch is re-encoded when duplicates are removed, and may then compress less well.
                 long size = Math.max(bytes.size(), plainBytes) + ContentHashes.sizeBytes(messages.recordCount());
-                if (size > requestBytesMax) { // more than brokers can tell each other in one piece
+                if (size > requestBytesMax) { // it would exceed the replication message limit
                     throw new Failure.MessageTooLarge(
-                                    "the request, decompressed and with 16 bytes for each record that tell it from others,",
+                                    "the request (uncompressed, plus a 16-byte deduplication hash per record)",
                                     size,
                                     requestBytesMax)
                             .asException();
                 }
-                // Here, since what leads partitions should not have to look into records.
-                // max-decompressed-size does not limit a batch that this broker has compressed itself.
+                // Hash here, so that partition leaders need not decode records. max-decompressed-size does not limit a
+                // batch that this broker has compressed itself.
                 hashes = ContentHashes.of(batches, Math.max(decompressedBytesMax, requestBytesMax));
             }
             produce = new Request.Produce(batches, messages.recordCount(), hashes);
@@ -146,7 +155,7 @@ final class ProduceIntake {
         return new Accepted(settings, target, produce, messages, isPartial(request) || request.hasRecords());
     }
 
-    // --------------------------------------------------------------------------------------------------- plain records
+    // Plain records.
 
     private Accepted acceptRecords(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
         List<Record> records = request.getRecords().getRecordsList();
@@ -177,7 +186,7 @@ final class ProduceIntake {
                         settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression()));
     }
 
-    /** Of this topic: what its settings demand, but never more than this broker takes. */
+    /** Returns the topic's record size limit, capped by the broker's. */
     private int messageBytesMax(TopicSettings settings) {
         int ofBroker = messageBytesMax.getAsInt();
         return Math.min(ofBroker, settings.messageBytesMax().orElse(ofBroker));
@@ -191,15 +200,15 @@ final class ProduceIntake {
                 : tooFarAhead(timestampMillis, now, settings);
     }
 
-    /** Retention would keep such a record, and all that follow it, until its time has come and gone (KIP-937). */
+    /**
+     * Rejects timestamps too far in the future. Retention would keep such a record, and all later ones, until that
+     * timestamp expires (KIP-937).
+     */
     private static Optional<Failure> tooFarAhead(long timestampMillis, long now, TopicSettings settings) {
         return timestampMillis - now > settings.timestampAheadMillisMax()
                 ? Optional.of(new Failure.InvalidRequest(
                         TIMESTAMP_FIELD,
-                        timestampMillis + " is more than " + settings.timestampAheadMillisMax()
-                                + " ms ahead of the cluster's time, " + now
-                                + ": give milliseconds by a clock that is right, or raise the topic's "
-                                + TopicSettings.TIMESTAMP_AHEAD_MAX))
+                        timestampMillis + " is more than " + settings.timestampAheadMillisMax() + " ms ahead of the cluster's time, " + now + "; check the producer's clock and that the unit is milliseconds, or raise the topic's " + TopicSettings.TIMESTAMP_AHEAD_MAX))
                 : Optional.empty();
     }
 
@@ -218,7 +227,7 @@ final class ProduceIntake {
         long timestamp = record.getTimestampMillis() == 0 ? now : record.getTimestampMillis();
         if (!builder.tryAppend(timestamp, key, value, headers)) {
             throw new Failure.MessageTooLarge(
-                            "the request, up to record " + index + ",",
+                            "the request up to record " + index,
                             builder.sizeWith(timestamp, key, value, headers),
                             requestBytesMax)
                     .asException();
@@ -226,11 +235,11 @@ final class ProduceIntake {
         messages.good(1, timestamp);
     }
 
-    // --------------------------------------------------------------------------------------------------------- batches
+    // Encoded batches.
 
     private Accepted acceptBatches(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
         if (!request.hasPartition()) {
-            throw new Failure.InvalidRequest("partition", "encoded batches are for one partition, which must be named")
+            throw new Failure.InvalidRequest("partition", "is required for encoded batches")
                     .asException();
         }
         PartitionTarget target = topics.partition(topic, request.getPartition());
@@ -248,12 +257,17 @@ final class ProduceIntake {
                 settings, target, request, messages, good.plainBytes(), () -> concatenated(batches, good.batches()));
     }
 
-    /** @param plainBytes were they not compressed */
+    /**
+     * The valid batches of a request.
+     *
+     * @param plainBytes their uncompressed size
+     */
     private record GoodBatches(List<RecordBatch> batches, long plainBytes) {}
 
     /**
-     * The good ones, after a check of everything that somebody may rely on later: checksum, header, each record's lengths. If a batch does not say
-     * where it ends, the whole request is refused: what follows cannot be found.
+     * Returns the valid batches. Checks everything that later code relies on: the checksum, the header and the lengths
+     * in each record. If a batch's length is invalid, the whole request is rejected, because the next batch cannot be
+     * located.
      */
     private GoodBatches check(Bytes batches, TopicSettings settings, CheckedMessages messages) {
         List<RecordBatch> good = new ArrayList<>();
@@ -267,10 +281,10 @@ final class ProduceIntake {
                 seen++;
                 numbered |= batch.hasProducer();
                 if (numbered && seen > 1) {
-                    // One answer for one sequence: half of a request must not be a duplicate.
+                    // A request has a single outcome, so it must not be partly a duplicate.
                     throw new Failure.InvalidRequest(
                                     "record_batches",
-                                    "the batch of an idempotent producer must be the only one of its request")
+                                    "an idempotent batch must be the only batch in its request")
                             .asException();
                 }
                 Optional<Failure> problem;
@@ -283,14 +297,14 @@ final class ProduceIntake {
                 } catch (CorruptRecordBatchException e) {
                     problem = Optional.of(corrupt(e));
                     if (batch.isCompressed() && e.reason() != CorruptRecordBatchException.Reason.BAD_CRC) {
-                        decompressedBytesLeft /= 2; // nobody knows what it took to find out
+                        decompressedBytesLeft /= 2; // the amount decompressed before the failure is unknown
                     }
                 }
                 if (problem.isPresent()) {
                     messages.bad(problem.get());
                 } else {
                     if (batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
-                        batch.stampAppendTime(now); // else its records would be as old as can be
+                        batch.stampAppendTime(now); // otherwise retention would treat its records as expired
                     }
                     messages.good(batch.recordCount(), batch.maxTimestampMillis());
                     good.add(batch);
@@ -302,11 +316,15 @@ final class ProduceIntake {
         return new GoodBatches(good, plainBytes);
     }
 
-    /** @param largest record's size */
+    /**
+     * Checks a batch against the topic's settings.
+     *
+     * @param largest the size of its largest record
+     */
     private Optional<Failure> problemWith(RecordBatch batch, int largest, TopicSettings settings) {
         if (batch.isControl() || batch.isTransactional()) {
             return Optional.of(new Failure.InvalidRequest(
-                    "record_batches", "transactions do not exist here, and only brokers write control batches"));
+                    "record_batches", "transactional and control batches are not accepted"));
         }
         if (!settings.compression().allow(batch.compression())) {
             return Optional.of(new Failure.CompressionNotAllowed(batch.compression(), settings.compression()));
@@ -317,9 +335,9 @@ final class ProduceIntake {
 
     private Failure corrupt(CorruptRecordBatchException e) {
         return e.reason() == CorruptRecordBatchException.Reason.TOO_LARGE
-                // How large it is, nobody wants to know.
+                // Decompression stops at the limit, so the real size is unknown.
                 ? new Failure.MessageTooLarge(
-                        "what is compressed in the request, decompressed,",
+                        "the decompressed request",
                         decompressedBytesMax + 1L,
                         decompressedBytesMax)
                 : new Failure.CorruptBatch(String.valueOf(e.getMessage()), e.position());
@@ -356,7 +374,7 @@ final class ProduceIntake {
                 : Optional.empty();
     }
 
-    /** Moves the good ones together, in place, if there are others between them. */
+    /** Compacts the valid batches in place, overwriting any invalid ones between them. */
     private static Bytes concatenated(Bytes all, List<RecordBatch> good) {
         byte[] array = all.unsafeArray();
         int end = all.unsafeOffset();

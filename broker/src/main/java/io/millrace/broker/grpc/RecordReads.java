@@ -20,8 +20,8 @@ import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.FetchedPartition;
-import io.millrace.protocol.v1.GetOffsetsRequest;
-import io.millrace.protocol.v1.GetOffsetsResponse;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.ReadFrom;
 import io.millrace.protocol.v1.SubscribePartition;
 import io.millrace.protocol.v1.SubscribeRequest;
@@ -40,9 +40,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Reading records: what a client wishes, within the limits, of one partition, of several, and as a stream. */
+/** The implementation of all reads: single-partition and multi-partition fetches, subscriptions and offset lookups. */
 final class RecordReads {
-    /** Of several partitions, those that have not answered after this hold up the others no more. */
+    /** How long a multi-partition fetch waits for slow partitions before it continues without them. */
     private static final long PATIENCE_MILLIS = 100;
 
     private final TopicLookup topics;
@@ -53,10 +53,14 @@ final class RecordReads {
     private final int bytesMax;
     private final CallAccounts calls;
     private final LogEnds ends;
-    /** For work that the router's thread should not do: it answers for many. */
+    /** The executor for work that must not block the router's thread, which serves many requests. */
     private final Executor executor;
 
-    /** @param bytesMax of one partition in one answer */
+    /**
+     * Creates the API.
+     *
+     * @param bytesMax the limit per partition in one response
+     */
     RecordReads(
             TopicLookup topics,
             PartitionGateway gateway,
@@ -81,7 +85,7 @@ final class RecordReads {
         return new ClientReads(gateway, ends, calls.accountOf(metadata), false);
     }
 
-    /** For the answers on one link. */
+    /** Creates the read context for a native connection. */
     ClientReads readsFor(String connection) {
         return new ClientReads(gateway, ends, calls.open(connection), true);
     }
@@ -104,7 +108,7 @@ final class RecordReads {
         }
     }
 
-    /** Begins one after the other, and answers as they come. */
+    /** Dispatches requests sequentially. Responses are sent in completion order. */
     Source<FetchStreamResponse, NotUsed> fetchStream(
             Source<FetchStreamRequest, NotUsed> requests, int parallelism, Metadata metadata) {
         ClientReads reads = readsFor(metadata);
@@ -138,7 +142,7 @@ final class RecordReads {
                 answer.setError(Statuses.inStream(faults.failureOf(thrown))).build(), () -> {});
     }
 
-    /** When a client's stream has ended, or its client is gone. */
+    /** Runs the action when a client's stream ends or the client disconnects. */
     static NotUsed atEnd(CompletionStage<Done> done, Runnable action) {
         CompletionStage<Done> unused = done.whenComplete((end, thrown) -> action.run());
         return NotUsed.getInstance();
@@ -150,7 +154,7 @@ final class RecordReads {
         ReadMode mode = mode(request.getReadFrom(), request.getLinearizable());
         long now = gateway.nowMillis();
         long deadline = now + timeoutMillis;
-        // An answer without records, in time, is better than none: the wait ends before the deadline.
+        // End the wait before the deadline, so that the client gets an empty response instead of a timeout.
         long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
         if (request.getPartitionsCount() > 0) {
             return fetchMany(request, limits, waitUntil, deadline, mode, reads, room)
@@ -174,7 +178,7 @@ final class RecordReads {
                     room::release);
         };
         return format == FetchRequest.Format.RECORD_BATCHES
-                ? fetched.thenApply(response) // not decoded
+                ? fetched.thenApply(response) // cheap, because batches are not decoded
                 : fetched.thenApplyAsync(response, executor);
     }
 
@@ -187,7 +191,7 @@ final class RecordReads {
             ClientReads reads,
             AnswerMemory.Room room) {
         if (!request.getTopic().isEmpty()) {
-            throw ReadLimits.invalid("partitions", "either these or a topic, partition and offset");
+            throw ReadLimits.invalid("partitions", "cannot be combined with topic, partition and offset");
         }
         ReadLimits.checkPartitions(request.getPartitionsCount());
         Map<PartitionKey, Integer> granted = new ConcurrentHashMap<>();
@@ -201,7 +205,7 @@ final class RecordReads {
                 (target, offset, maxBytes, minBytes, waits) -> {
                     Request.Fetch fetch = new Request.Fetch(offset, maxBytes, minBytes, waits ? waitUntil : 0, mode);
                     try {
-                        // Who asks again, for more than there was, has the room that it got the first time.
+                        // A delayed fetch reuses the memory that was reserved for the first attempt.
                         Call call = waits
                                 ? reads.send(
                                         target, fetch.ofAtMost(granted.getOrDefault(target.key(), maxBytes)), deadline)
@@ -230,7 +234,7 @@ final class RecordReads {
         }
     }
 
-    /** In the order of the request; of who comes too late to find room, it is only said how its log stands. */
+    /** Builds the response in request order. Partitions that no longer fit get only their offsets. */
     private static FetchResponse response(
             List<ManyFetch.Outcome> outcomes, FetchRequest.Format format, int maxBytes, AnswerMemory.Room room) {
         FetchResponse.Builder response = FetchResponse.newBuilder();
@@ -249,7 +253,7 @@ final class RecordReads {
             boolean fits = size <= left || left == maxBytes;
             FetchAnswer answer =
                     FetchAnswer.of(fits ? fetched : fetched.withoutBatches(), format, wish.offset(), wish.maxBytes());
-            left -= fits ? Math.max(size, answer.sizeBytes()) : 0; // compressed ones may grow a thousandfold
+            left -= fits ? Math.max(size, answer.sizeBytes()) : 0; // compressed batches may grow a thousandfold
             heapBytes += answer.heapBytes();
             response.addPartitions(answer.partition(target));
         }
@@ -263,7 +267,7 @@ final class RecordReads {
     }
 
     Source<SubscribeResponse, NotUsed> subscribe(SubscribeRequest request, Metadata metadata) {
-        topics.metadata(); // or this broker is not ready
+        topics.metadata(); // throws if this broker is not ready
         ReadLimits.checkPartitions(request.getPartitionsCount());
         FetchRequest.Format format = ReadLimits.known(request.getFormat());
         ReadMode mode = mode(request.getReadFrom(), false);
@@ -271,7 +275,7 @@ final class RecordReads {
         for (SubscribePartition wish : request.getPartitionsList()) {
             if (!names.add(List.of(wish.getTopic(), wish.getPartition()))) {
                 throw ReadLimits.invalid(
-                        "partitions", wish.getTopic() + "-" + wish.getPartition() + " is there more than once");
+                        "partitions", wish.getTopic() + "-" + wish.getPartition() + " is listed more than once");
             }
         }
         int total = ReadLimits.bytes(request.getMaxBytes(), bytesMax, Integer.MAX_VALUE);
@@ -306,7 +310,7 @@ final class RecordReads {
         };
     }
 
-    CompletionStage<GetOffsetsResponse> offsets(GetOffsetsRequest request, Metadata metadata) {
+    CompletionStage<ListOffsetsResponse> offsets(ListOffsetsRequest request, Metadata metadata) {
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
         OptionalLong timestamp =
                 request.hasTimestampMillis() ? OptionalLong.of(request.getTimestampMillis()) : OptionalLong.empty();
@@ -317,8 +321,8 @@ final class RecordReads {
                 .thenApply(reply -> response((PartitionReply.Offsets) reply));
     }
 
-    private static GetOffsetsResponse response(PartitionReply.Offsets offsets) {
-        GetOffsetsResponse.Builder response = GetOffsetsResponse.newBuilder()
+    private static ListOffsetsResponse response(PartitionReply.Offsets offsets) {
+        ListOffsetsResponse.Builder response = ListOffsetsResponse.newBuilder()
                 .setEarliest(offsets.logStartOffset())
                 .setLatest(offsets.highWatermark());
         offsets.atTimestamp().ifPresent(found -> response.setOffsetAtTimestamp(found.offset())
@@ -330,7 +334,7 @@ final class RecordReads {
         return switch (from) {
             case LEADER -> new ReadMode(false, linearizable);
             case ANY_REPLICA -> new ReadMode(true, linearizable);
-            case UNRECOGNIZED -> throw ReadLimits.invalid("read_from", "there is no such choice");
+            case UNRECOGNIZED -> throw ReadLimits.invalid("read_from", "unknown value");
         };
     }
 }

@@ -7,24 +7,25 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 
 /**
- * What messages of produce requests take of this broker's memory, bounded for each connection and for all together: from their first
- * byte on, before anything of them is kept, until their call is answered; on a stream, whose answers come one by one, until they are
- * complete. From then on {@link ClientWrites} counts them, with another of these. For any thread.
+ * The memory budget for incoming produce requests, limited per connection and in total. A message is accounted for from
+ * its first byte, before any of it is buffered, until its call has a response. In a stream, which responds to each
+ * message separately, it is accounted for until it has fully arrived. After that, {@link ClientWrites} accounts for it
+ * in a second pool. Thread-safe.
  */
 final class RequestMemory {
     private final LongSupplier connectionBytesMax;
     private final LongSupplier bytesMax;
     private final AtomicLong bytes = new AtomicLong();
-    /** Of connections that hold anything. */
+    /** The bytes held by each connection. Connections that hold none are absent. */
     private final ConcurrentMap<String, Long> connections = new ConcurrentHashMap<>();
 
-    /** Both are asked for each message. */
+    /** Creates a pool. Both limits are read for each message. */
     RequestMemory(LongSupplier connectionBytesMax, LongSupplier bytesMax) {
         this.connectionBytesMax = connectionBytesMax;
         this.bytesMax = bytesMax;
     }
 
-    /** For one call. */
+    /** Opens a lease for one call. */
     Hold open(String connection) {
         return new Hold(connection);
     }
@@ -63,7 +64,7 @@ final class RequestMemory {
         }
     }
 
-    /** What one call holds. */
+    /** The memory held by one call. */
     final class Hold {
         private final String connection;
         private long incomplete;
@@ -75,16 +76,16 @@ final class RequestMemory {
         }
 
         /**
-         * A message of this size begins.
+         * Reserves memory for a message that starts to arrive.
          *
-         * @throws io.millrace.broker.FailureException OVERLOADED, if there is no room for it
+         * @throws io.millrace.broker.FailureException OVERLOADED if there is not enough
          */
         synchronized void begins(long size) {
             take(connection, size);
             incomplete += size;
         }
 
-        /** All of the message is there, and has been passed on. */
+        /** Records that the message has fully arrived and was passed on. */
         synchronized void completed() {
             if (answered) {
                 giveBack(connection, incomplete);
@@ -94,13 +95,13 @@ final class RequestMemory {
             incomplete = 0;
         }
 
-        /** No more will come. */
+        /** Releases the memory of an incomplete message, because no more input will arrive. */
         synchronized void ended() {
             giveBack(connection, incomplete);
             incomplete = 0;
         }
 
-        /** The call has its answer, or the first part of it. */
+        /** Records that the call's response has started, and releases the memory of complete messages. */
         synchronized void answered() {
             answered = true;
             giveBack(connection, complete);

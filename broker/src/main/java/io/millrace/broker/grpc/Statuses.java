@@ -19,29 +19,33 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * The one table of how each {@link Failure} is told over gRPC: status code, reason, data, and when to try again. What it
- * says is the contract in {@code errors.proto}.
+ * The single mapping from each {@link Failure} to its gRPC status code, reason, data and retry delay. It implements the
+ * contract in {@code errors.proto}.
  */
 final class Statuses {
     static final String DOMAIN = "millrace";
     static final String DETAILS_TRAILER = "grpc-status-details-bin";
 
-    /** Trailers may have 8 KiB with most clients, and these take a third more as base64. */
+    /** The limit on listed rejections. Most clients limit trailers to 8 KiB, and base64 adds a third. */
     private static final int REJECTIONS_MAX = 10;
 
     private static final Duration NEVER = Duration.ZERO;
-    /** An election takes about this long. */
+    /** The approximate duration of an election. */
     private static final Duration AFTER_ELECTION = Duration.ofMillis(250);
 
     private static final Duration AFTER_OVERLOAD = Duration.ofMillis(100);
-    /** Somebody has to do something about it. */
+    /** A long delay, because a full disk needs an operator's intervention. */
     private static final Duration AFTER_DISK_FULL = Duration.ofSeconds(1);
 
     private static final Duration AFTER_START = Duration.ofMillis(500);
 
     private Statuses() {}
 
-    /** @param retryDelay zero: not without a change */
+    /**
+     * The description of an error for the client.
+     *
+     * @param retryDelay the suggested delay, or zero if the request should not be retried unchanged
+     */
     record Told(Status.Code code, ErrorReason reason, String message, Map<String, String> data, Duration retryDelay) {
         Told with(String key, Object value) {
             Map<String, String> more = new LinkedHashMap<>(data);
@@ -78,8 +82,7 @@ final class Statuses {
             return told(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.LEADER_NOT_TRANSFERRED,
-                            "broker " + f.broker() + " does not lead " + f.topic() + "-" + f.partition() + ": "
-                                    + f.why().text())
+                            "leadership of " + f.topic() + "-" + f.partition() + " was not transferred to broker " + f.broker() + ": " + f.why().text())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("broker", f.broker())
@@ -88,8 +91,7 @@ final class Statuses {
             return told(
                             Status.Code.OUT_OF_RANGE,
                             ErrorReason.OFFSET_OUT_OF_RANGE,
-                            f.topic() + "-" + f.partition() + " can be read from offset " + f.earliest() + " to "
-                                    + f.latest() + ", not from " + f.offset())
+                            "offset " + f.offset() + " is out of range for " + f.topic() + "-" + f.partition() + "; the valid range is " + f.earliest() + " to " + f.latest())
                     .with("offset", f.offset())
                     .with("earliest_offset", f.earliest())
                     .with("latest_offset", f.latest());
@@ -97,7 +99,7 @@ final class Statuses {
             return told(
                             Status.Code.INVALID_ARGUMENT,
                             ErrorReason.MESSAGE_TOO_LARGE,
-                            f.what() + " has " + f.sizeBytes() + " bytes, the limit is " + f.limitBytes())
+                            f.what() + " is too large: " + f.sizeBytes() + " bytes; the limit is " + f.limitBytes())
                     .with("size_bytes", f.sizeBytes())
                     .with("limit_bytes", f.limitBytes());
         } else if (failure instanceof Failure.EmptyBatch) {
@@ -111,7 +113,7 @@ final class Statuses {
             return told(
                             Status.Code.INVALID_ARGUMENT,
                             ErrorReason.COMPRESSION_NOT_ALLOWED,
-                            "the topic takes batches compressed with " + f.allowed() + ", not with " + compression)
+                            "compression type " + compression + " is not allowed; the topic's compression.types is " + f.allowed())
                     .with("compression", compression)
                     .with("allowed", f.allowed().toString());
         } else if (failure instanceof Failure.InvalidRequest f) {
@@ -129,29 +131,28 @@ final class Statuses {
             return told(
                             Status.Code.INVALID_ARGUMENT,
                             ErrorReason.INVALID_PARTITIONS,
-                            "a topic has 1 to " + f.limit() + " partitions, not " + f.partitions())
+                            "a topic must have 1 to " + f.limit() + " partitions, not " + f.partitions())
                     .with("partitions", f.partitions())
                     .with("limit", f.limit());
         } else if (failure instanceof Failure.InvalidReplicationFactor f) {
             return told(
                             Status.Code.INVALID_ARGUMENT,
                             ErrorReason.INVALID_REPLICATION_FACTOR,
-                            "a replication factor of " + f.replicationFactor() + " is not possible")
+                            "replication factor " + f.replicationFactor() + " is invalid; it must be at least 1")
                     .with("replication_factor", f.replicationFactor())
                     .with("brokers", f.brokers());
         } else if (failure instanceof Failure.TooFewBrokers f) {
             return told(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.INVALID_REPLICATION_FACTOR,
-                            "a replication factor of " + f.replicationFactor()
-                                    + " needs as many brokers, and there are " + f.brokers())
+                            "replication factor " + f.replicationFactor() + " exceeds the number of brokers, " + f.brokers())
                     .with("replication_factor", f.replicationFactor())
                     .with("brokers", f.brokers());
         } else if (failure instanceof Failure.TopicAlreadyExists f) {
             return told(
                             Status.Code.ALREADY_EXISTS,
                             ErrorReason.TOPIC_ALREADY_EXISTS,
-                            "there is a topic '" + f.topic() + "' already")
+                            "topic '" + f.topic() + "' already exists")
                     .with("topic", f.topic());
         }
         return tellProducers(failure);
@@ -162,8 +163,7 @@ final class Statuses {
             return told(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.UNKNOWN_PRODUCER,
-                            f.topic() + "-" + f.partition() + " knows nothing of producer " + f.producerId()
-                                    + ", whose sequence can begin with 0 only")
+                            "producer " + f.producerId() + " is unknown to " + f.topic() + "-" + f.partition() + "; its first batch must have sequence 0")
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId());
@@ -171,8 +171,7 @@ final class Statuses {
             return told(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.PRODUCER_FENCED,
-                            "producer " + f.producerId() + " is in epoch " + f.currentEpoch() + " of " + f.topic() + "-"
-                                    + f.partition() + ", this batch is of epoch " + f.epoch())
+                            "producer " + f.producerId() + " is fenced in " + f.topic() + "-" + f.partition() + ": the batch has epoch " + f.epoch() + ", but the current epoch is " + f.currentEpoch())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId())
@@ -206,8 +205,7 @@ final class Statuses {
             return told(
                             Status.Code.ALREADY_EXISTS,
                             ErrorReason.DUPLICATE_TOO_OLD,
-                            "producer " + f.producerId() + " has written sequence " + f.sequence() + " to " + f.topic()
-                                    + "-" + f.partition() + " before, and its offset is not known any more")
+                            "producer " + f.producerId() + " has already written sequence " + f.sequence() + " to " + f.topic() + "-" + f.partition() + ", and its offset is no longer known")
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId())
@@ -224,7 +222,7 @@ final class Statuses {
             return told(
                             Status.Code.NOT_FOUND,
                             ErrorReason.UNKNOWN_MEMBER,
-                            "group '" + f.group() + "' has no member '" + f.memberId() + "', or not any more")
+                            "group '" + f.group() + "' has no member '" + f.memberId() + "'; its session may have expired")
                     .with("group", f.group())
                     .with("member_id", f.memberId());
         } else if (failure instanceof Failure.FencedMemberEpoch f) {
@@ -241,8 +239,7 @@ final class Statuses {
             return told(
                             Status.Code.ALREADY_EXISTS,
                             ErrorReason.INSTANCE_ID_IN_USE,
-                            "instance '" + f.instanceId() + "' of group '" + f.group() + "' is member '" + f.memberId()
-                                    + "', which has neither left nor been silent for its session timeout")
+                            "instance id '" + f.instanceId() + "' of group '" + f.group() + "' is in use by member '" + f.memberId() + "'; wait until that member leaves or its session expires")
                     .with("group", f.group())
                     .with("instance_id", f.instanceId())
                     .with("member_id", f.memberId());
@@ -250,16 +247,14 @@ final class Statuses {
             return told(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.GROUP_NOT_EMPTY,
-                            "group '" + f.group() + "' has members (" + f.members()
-                                    + "), and this can be done only while it has none")
+                            "group '" + f.group() + "' has members (" + f.members() + "); this operation requires an empty group")
                     .with("group", f.group())
                     .with("members", f.members());
         } else if (failure instanceof Failure.PartitionNotOwned f) {
             return told(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.PARTITION_NOT_OWNED,
-                            f.topic() + "-" + f.partition() + " does not belong to member '" + f.memberId()
-                                    + "' of group '" + f.group() + "', or did not in that epoch")
+                            "member '" + f.memberId() + "' of group '" + f.group() + "' does not own " + f.topic() + "-" + f.partition() + " in the given epoch")
                     .with("group", f.group())
                     .with("member_id", f.memberId())
                     .with("topic", f.topic())
@@ -268,8 +263,7 @@ final class Statuses {
             return told(
                             Status.Code.OUT_OF_RANGE,
                             ErrorReason.OFFSET_BEYOND_LOG_END,
-                            "the next record of " + f.topic() + "-" + f.partition() + " will have offset " + f.latest()
-                                    + ": " + f.offset() + " cannot be committed")
+                            "cannot commit offset " + f.offset() + " for " + f.topic() + "-" + f.partition() + ": the log ends at offset " + f.latest())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("offset", f.offset())
@@ -282,15 +276,14 @@ final class Statuses {
             return told(
                             Status.Code.RESOURCE_EXHAUSTED,
                             ErrorReason.GROUP_FULL,
-                            "group '" + f.group() + "' has " + f.limit() + " members, and takes no more")
+                            "group '" + f.group() + "' has reached the limit of " + f.limit() + " members")
                     .with("group", f.group())
                     .with("limit", f.limit());
         } else if (failure instanceof Failure.TooManyGroups f) {
             return told(
                             Status.Code.RESOURCE_EXHAUSTED,
                             ErrorReason.TOO_MANY_GROUPS,
-                            "the coordinator of group '" + f.group() + "' has " + f.limit()
-                                    + " others, and takes no more")
+                            "cannot create group '" + f.group() + "': its coordinator has reached the limit of " + f.limit() + " groups")
                     .with("group", f.group())
                     .with("limit", f.limit());
         }
@@ -302,7 +295,7 @@ final class Statuses {
             Told told = told(
                             Status.Code.UNAVAILABLE,
                             ErrorReason.NO_LEADER,
-                            f.topic() + "-" + f.partition() + " has no leader that could be reached")
+                            f.topic() + "-" + f.partition() + " has no reachable leader")
                     .with("topic", f.topic())
                     .with("partition", f.partition());
             if (f.leader().isPresent()) {
@@ -316,7 +309,7 @@ final class Statuses {
             Told told = told(
                             Status.Code.UNAVAILABLE,
                             ErrorReason.OUTCOME_UNKNOWN,
-                            "it is not known whether this was done, since " + f.problem())
+                            "the outcome is unknown: " + f.problem())
                     .with("topic", f.topic());
             return f.partition().isPresent()
                     ? told.with("partition", f.partition().getAsInt())
@@ -338,8 +331,7 @@ final class Statuses {
             return told(
                             Status.Code.RESOURCE_EXHAUSTED,
                             ErrorReason.DISK_FULL,
-                            "the disk of the broker that leads " + f.topic() + "-" + f.partition()
-                                    + " is full: it takes no records until there is more room")
+                            "the disk of the leader of " + f.topic() + "-" + f.partition() + " is full; writes are rejected until space is freed")
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .retryAfter(AFTER_DISK_FULL);
@@ -347,8 +339,7 @@ final class Statuses {
             return told(
                             Status.Code.UNAVAILABLE,
                             ErrorReason.NOT_ENOUGH_REPLICAS,
-                            f.topic() + "-" + f.partition() + " has " + f.inSync() + " replicas in sync and takes no"
-                                    + " records with fewer than " + f.required())
+                            f.topic() + "-" + f.partition() + " has " + f.inSync() + " in-sync replicas, but writes require " + f.required())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("in_sync", f.inSync())
@@ -358,34 +349,33 @@ final class Statuses {
             return told(
                             Status.Code.UNAVAILABLE,
                             ErrorReason.REPLICA_FAILED,
-                            "the replica of " + f.topic() + "-" + f.partition() + " on its leader has failed: "
-                                    + f.problem())
+                            "the leader replica of " + f.topic() + "-" + f.partition() + " has failed: " + f.problem())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("problem", f.problem());
         } else if (failure instanceof Failure.DeadlinePassed) {
             return told(
                             Status.Code.DEADLINE_EXCEEDED,
-                            ErrorReason.DEADLINE_PASSED,
-                            "the deadline passed before the request was sent to the partition's leader")
+                            ErrorReason.REQUEST_TIMED_OUT,
+                            "the request timed out before it was sent to the partition's leader")
                     .retryAfter(AFTER_OVERLOAD);
         } else if (failure instanceof Failure.InternalFault f) {
             return told(
                             Status.Code.INTERNAL,
-                            ErrorReason.INTERNAL_FAULT,
-                            "a fault of the broker; its log tells more under incident " + f.incident())
+                            ErrorReason.INTERNAL_ERROR,
+                            "internal broker error; search the broker's log for incident " + f.incident())
                     .with("incident", f.incident());
         }
-        throw new IllegalStateException("not in the table: " + failure);
+        throw new IllegalStateException("unmapped error: " + failure);
     }
 
-    /** Whether it may be over by itself. */
+    /** Returns whether the error may be temporary. */
     static boolean mayPass(Failure failure) {
         Told told = tell(failure);
         return told.code() == Status.Code.UNAVAILABLE || !told.retryDelay().equals(NEVER);
     }
 
-    /** As the end of a call. */
+    /** Converts an error to the trailers that end a call. */
     static Trailers trailers(Failure failure) {
         Told told = tell(failure);
         com.google.rpc.Status.Builder details = com.google.rpc.Status.newBuilder()
@@ -413,7 +403,7 @@ final class Statuses {
                         .build());
     }
 
-    /** As a part of an answer. */
+    /** Converts an error to a message that is embedded in a response. */
     static Error inStream(Failure failure) {
         Told told = tell(failure);
         Error.Builder error = Error.newBuilder()

@@ -26,16 +26,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * One partition of a subscribed stream: fetches one piece after the other, each when the one before has been taken. So it holds
- * one piece at most, and nothing while its client is slow. What a lost leader leaves unanswered, the router asks the next one.
+ * One partition of a subscription stream. It fetches the next chunk only after the client has consumed the previous
+ * one, so it buffers at most one chunk however slow the client is. If the leader fails, the router retries the fetch at
+ * the new leader.
  */
 final class Subscription {
-    /** So long a fetch waits for records before it is asked again; nobody is told. */
+    /** How long a fetch waits for records before it is silently repeated. */
     private static final Duration WAIT = Duration.ofSeconds(5);
-    /** From trouble that is told to the next attempt. */
+    /** The delay before the retry after a reported error. */
     private static final Duration AFTER_FAILURE = Duration.ofMillis(500);
 
-    /** Where it stands, before each step. */
+    /** The state of the subscription before each step. */
     private sealed interface Position {
         record Beginning() implements Position {}
 
@@ -53,13 +54,17 @@ final class Subscription {
     private final Duration patience;
     private final Function<Throwable, Failure> failureOf;
     private final Executor executor;
-    /** Of all partitions of the stream. */
+    /** Shared by all partitions of the stream. */
     private final ClientReads reads;
 
-    /** The topic that it began with: another of the same name is not the same. */
+    /** The id of the topic when the subscription started. A recreated topic with the same name is a different topic. */
     private volatile long topicId = -1;
 
-    /** @param patience how long it may take to find a leader, before that is told */
+    /**
+     * Creates a subscription.
+     *
+     * @param requestTimeout how long to look for a leader before reporting an error
+     */
     Subscription(
             SubscribePartition wish,
             int maxBytes,
@@ -85,11 +90,11 @@ final class Subscription {
 
     Source<Answer<SubscribeResponse>, NotUsed> source() {
         Position beginning = new Position.Beginning();
-        // Not filter(), which takes the next element before there is a demand for it.
+        // Do not use filter(), which pulls the next element before there is demand for it.
         return Source.unfoldAsync(beginning, this::step).mapConcat(Subscription::toTell);
     }
 
-    /** Of a wait that was over there is nothing to tell, but a demand that is passed on to the next step. */
+    /** Drops the empty response of an expired wait, so that the demand passes on to the next step. */
     private static List<Answer<SubscribeResponse>> toTell(Answer<SubscribeResponse> answer) {
         return answer.message().equals(SubscribeResponse.getDefaultInstance()) ? List.of() : List.of(answer);
     }
@@ -128,7 +133,7 @@ final class Subscription {
     private CompletionStage<Pair<Position, SubscribeResponse>> begin(PartitionTarget target) {
         OptionalLong timestamp =
                 wish.hasTimestampMillis() ? OptionalLong.of(wish.getTimestampMillis()) : OptionalLong.empty();
-        // Where a log ends only its leader knows: a replica that is behind would give records that were there before.
+        // Only the leader knows the end of the log. Starting from a lagging replica's end would return old records.
         boolean atEnd = wish.hasEnd() && wish.getEnd() == SubscribePartition.End.LATEST;
         Request.Offsets offsetsAsked = new Request.Offsets(timestamp, atEnd ? ReadMode.LEADER : mode);
         Call call = reads.send(target, offsetsAsked, gateway.nowMillis() + patience.toMillis());

@@ -8,7 +8,7 @@ import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
 import java.util.function.Supplier;
 
-/** Names to topics and partitions, by the metadata that this broker has; what does not exist is a failure. */
+/** The lookup of topics and partitions by name in this broker's metadata. A missing one results in an API error. */
 public final class TopicLookup {
     private final Supplier<ClusterMetadata> metadata;
     private final Readiness readiness;
@@ -18,23 +18,35 @@ public final class TopicLookup {
         this.readiness = readiness;
     }
 
-    /** @throws io.millrace.broker.FailureException if this broker does not know the cluster's metadata yet */
+    /**
+     * Returns the cluster metadata.
+     *
+     * @throws io.millrace.broker.FailureException if this broker has not loaded it yet
+     */
     public ClusterMetadata metadata() {
         readiness.require(Readiness.Condition.METADATA);
         return metadata.get();
     }
 
-    /** @throws io.millrace.broker.FailureException if there is none */
+    /**
+     * Returns the topic with this name.
+     *
+     * @throws io.millrace.broker.FailureException if it does not exist
+     */
     public TopicMetadata topic(String name) {
         return metadata().topic(name).orElseThrow(() -> new Failure.UnknownTopic(shortened(name)).asException());
     }
 
-    /** It is told back, twice; and a request may be nothing but a name. */
+    /** Truncates a name. The error repeats it twice, and it may be as large as a whole request. */
     private static String shortened(String name) {
         return name.length() > TopicName.LENGTH_MAX ? name.substring(0, TopicName.LENGTH_MAX) + "..." : name;
     }
 
-    /** @throws io.millrace.broker.FailureException if the topic has no such partition */
+    /**
+     * Returns a partition of the topic.
+     *
+     * @throws io.millrace.broker.FailureException if the topic has no such partition
+     */
     public PartitionTarget partition(TopicMetadata topic, int partition) {
         if (!topic.hasPartition(partition)) {
             throw new Failure.UnknownPartition(topic.name(), partition, topic.partitionCount()).asException();

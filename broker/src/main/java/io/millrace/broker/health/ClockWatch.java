@@ -17,18 +17,29 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
-/** Asks the same actor of each other broker what time it is there, again and again. Who has not answered in a round is forgotten. */
+/**
+ * An actor that periodically asks its counterpart on every other broker for the time. A broker that does not respond
+ * within a round is forgotten.
+ */
 public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
     static final ServiceKey<Command> KEY = ServiceKey.create(Command.class, "millrace-clock");
     static final Duration EVERY = Duration.ofSeconds(10);
 
     public sealed interface Command {}
 
-    /** @param askedNanos given back with the answer: the asker's own clock that does not go back */
+    /**
+     * A request for the time.
+     *
+     * @param askedNanos the sender's monotonic time, which the response echoes
+     */
     @SerialName("clock.request")
     record WhatTime(long askedNanos, ActorRef<Command> replyTo) implements Command, ControlMessage {}
 
-    /** @param millis since 1970 */
+    /**
+     * The response to a time request.
+     *
+     * @param millis the wall clock time, in milliseconds since the epoch
+     */
     @SerialName("clock.response")
     record Time(int brokerId, long millis, long askedNanos) implements Command, ControlMessage {}
 
@@ -44,7 +55,11 @@ public final class ClockWatch extends AbstractBehavior<ClockWatch.Command> {
     private final Set<Integer> answeredInRound = new HashSet<>();
     private Set<ActorRef<Command>> peers = Set.of();
 
-    /** @param clocks told what is found */
+    /**
+     * Creates the behavior.
+     *
+     * @param clocks receives the readings
+     */
     public static Behavior<Command> create(int brokerId, Clocks clocks) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(Tick.INSTANCE, EVERY);

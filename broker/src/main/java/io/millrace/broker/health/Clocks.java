@@ -9,31 +9,41 @@ import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
 
-/** What is known of the clocks of other brokers, and what time it is by all of them. For any thread. */
+/** The cluster's time, estimated from this broker's clock and readings of the other brokers' clocks. Thread-safe. */
 public final class Clocks {
     /**
-     * What question and answer prove of another clock (Cristian, <i>Probabilistic clock synchronization</i>, 1989): it was read at some time between
-     * the two. Told as how far it is ahead of the monotonic clock here, so that it stays true when the wall clock here is set.
+     * The bounds on another broker's clock from one round trip. That clock was read between the request and the
+     * response (Cristian, <i>Probabilistic clock synchronization</i>, 1989). The bounds are offsets from the local
+     * monotonic clock, so they stay valid if the local wall clock is changed.
      */
     record Reading(long aheadMillisMin, long aheadMillisMax) {
-        /** @param theirMillis what the other clock said, between these two times of the monotonic one */
+        /**
+         * Returns the bounds for one round trip, whose two local times are on the monotonic clock.
+         *
+         * @param theirMillis the time that the other broker reported
+         */
         static Reading of(long theirMillis, long askedMillis, long answeredMillis) {
-            // Each of the two clocks tells whole milliseconds only.
+            // Allow for both clocks being truncated to milliseconds.
             return new Reading(theirMillis - answeredMillis - 1, theirMillis - askedMillis + 1);
         }
 
-        /** Of what it allows, the closest to this. */
+        /** Returns the offset within the bounds that is closest to the given one. */
         long closestTo(long aheadMillis) {
             return Math.max(aheadMillisMin, Math.min(aheadMillisMax, aheadMillis));
         }
     }
 
-    /** Longer than a reading is kept: until then, a clock that was wrong and another one that is wrong now may look like a majority. */
+    /**
+     * How long past agreed times are remembered. This is longer than a reading is kept, because a stale reading of one
+     * wrong clock and another clock that is wrong now could look like a majority.
+     */
     static final Duration LATELY = ClockWatch.EVERY.multipliedBy(3);
 
     /**
-     * @param median where that of all clocks may be, wherever this one is
-     * @param leastAheadMillis of the monotonic clock, of the times that were agreed {@link #LATELY}
+     * The latest readings and the values derived from them.
+     *
+     * @param median the bounds on the median of all clocks, for any value of the local one
+     * @param leastAheadMillis the smallest offset of the agreed time from the monotonic clock within {@link #LATELY}
      */
     private record Heard(Map<Integer, Reading> others, Reading median, long leastAheadMillis) {}
 
@@ -41,18 +51,20 @@ public final class Clocks {
     private final LongSupplier monotonicMillis;
     private volatile Heard heard = new Heard(Map.of(), new Reading(Long.MIN_VALUE, Long.MAX_VALUE), Long.MAX_VALUE);
 
-    /** How far the agreed time was ahead of the monotonic clock, by that clock's time. Only for who calls {@link #are}. */
+    /** The recent offsets of the agreed time, by monotonic time. Used only by the caller of {@link #are}. */
     private final SortedMap<Long, Long> agreedLately = new TreeMap<>();
 
-    /** Of this broker's two clocks: the one that tells milliseconds since 1970, and the one that nobody sets. */
+    /** Creates an instance from this broker's wall clock, in milliseconds since the epoch, and its monotonic clock. */
     public Clocks(LongSupplier wallMillis, LongSupplier monotonicMillis) {
         this.wallMillis = wallMillis;
         this.monotonicMillis = monotonicMillis;
     }
 
     /**
-     * Milliseconds since 1970 that most clocks of this broker and those that answer it have reached: by this one's, unless that is surely ahead of the median or behind it. So
-     * one clock that jumps deletes no records. Of two that differ the earlier counts; a broker that hears of no other goes by its own.
+     * Returns the time, in milliseconds since the epoch, that a majority of the responding brokers' clocks have
+     * reached. This is the local time, unless that is certainly ahead of or behind the median. A single clock that
+     * jumps therefore deletes no records. Of two clocks that differ, the earlier one wins. Without readings, the local
+     * clock is used.
      */
     public long agreedMillis() {
         long monotonic = monotonicMillis();
@@ -60,11 +72,12 @@ public final class Clocks {
     }
 
     /**
-     * The time by which records are deleted: the agreed one, if it rests on more than this broker's clock or there is no other. While none of the
-     * others answers, as just after a start, it is 0: nothing goes for its age then, while what is too much still does. A step forward
-     * counts when it has lasted for half a minute (decision 033).
+     * Returns the time for retention. This is the agreed time if another broker has confirmed it, or if the cluster has
+     * only one broker. While no other broker responds, as just after a start, it is 0. Time-based retention then
+     * deletes nothing, but size-based retention continues. A forward jump takes effect after it has lasted for 30
+     * seconds (decision 033).
      *
-     * @param brokers how many the cluster has
+     * @param brokers the number of brokers in the cluster
      */
     public long retentionMillis(int brokers) {
         Heard now = heard;
@@ -76,14 +89,18 @@ public final class Clocks {
     }
 
     /**
-     * The agreed time, or this broker's own if it is later: for what does harm when it is too early, as refusing records and stamping them does. What is known
-     * of the others falls behind while a machine is suspended, and the only other that answers may be the one that is wrong.
+     * Returns the later of the agreed time and the local time. Use it where a time that is too early does harm, as in
+     * validating and assigning timestamps. The readings fall behind while a machine is suspended, and the only other
+     * responding broker may be the one whose clock is wrong.
      */
     public long latestMillis() {
         return Math.max(wallMillis(), agreedMillis());
     }
 
-    /** How far the clocks of those that have answered lately are from this one's, at least; by broker. Zero: they may agree. */
+    /**
+     * Returns a lower bound on each responding broker's clock skew from this one, by broker id. Zero means that the
+     * clocks may agree.
+     */
     public SortedMap<Integer, Duration> differences() {
         long ours = wallMillis() - monotonicMillis();
         SortedMap<Integer, Duration> differences = new TreeMap<>();
@@ -101,9 +118,9 @@ public final class Clocks {
         return monotonicMillis.getAsLong();
     }
 
-    /** By broker; of all others that have answered lately. */
+    /** Replaces the readings with those of all brokers that have responded recently, by broker id. */
     void are(Map<Integer, Reading> all) {
-        int middle = all.size() / 2; // this clock's place among the others, if it is the median
+        int middle = all.size() / 2; // the local clock's rank among the others if it is the median
         Reading median = new Reading(
                 middle == 0 ? Long.MIN_VALUE : sorted(all.values(), Reading::aheadMillisMin)[middle - 1],
                 all.isEmpty() ? Long.MAX_VALUE : sorted(all.values(), Reading::aheadMillisMax)[middle]);
@@ -113,7 +130,7 @@ public final class Clocks {
         heard = new Heard(Map.copyOf(all), median, Collections.min(agreedLately.values()));
     }
 
-    /** How far the agreed time is ahead of the monotonic clock, which has just said this. */
+    /** Returns the offset of the agreed time from the monotonic clock, given that clock's current value. */
     private long agreedAhead(Reading median, long monotonic) {
         return median.closestTo(wallMillis() - monotonic);
     }

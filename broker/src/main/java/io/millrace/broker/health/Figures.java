@@ -1,23 +1,24 @@
 package io.millrace.broker.health;
 
 /**
- * This broker in numbers, as they were when somebody last looked.
+ * The statistics of this broker at the latest health check.
  *
- * @param leaders partitions that are led here and take requests
- * @param replicas that this broker should have, without that of the metadata
- * @param asleep of these, idle
- * @param underReplicated of the partitions led here, and of those without leader: of these one broker counts each, the first of its
- *     replicas' that can be reached
- * @param withoutLeader of all partitions of the cluster, as far as is known here
- * @param lagEntriesMax how many log entries the follower that is furthest behind lacks, of all partitions led here
- * @param uncommittedEntriesMax of the partitions led here, the most log entries that one has and that are not committed
+ * @param leaders the partitions that this broker leads and serves
+ * @param replicas the replicas assigned to this broker, excluding the metadata replica
+ * @param quiesced the number of those replicas that are quiesced
+ * @param underReplicated the under-replicated partitions that this broker leads, plus leaderless partitions for which
+ *     it is the first reachable replica
+ * @param offlinePartitions the leaderless partitions in the whole cluster, as far as this broker knows
+ * @param lagEntriesMax the largest follower lag, in log entries, among the partitions that this broker leads
+ * @param uncommittedEntriesMax the largest number of uncommitted log entries among the partitions that this broker
+ *     leads
  */
 public record Figures(
         int leaders,
         int replicas,
-        int asleep,
+        int quiesced,
         int underReplicated,
-        int withoutLeader,
+        int offlinePartitions,
         long lagEntriesMax,
         long uncommittedEntriesMax) {
     static final Figures NONE = new Figures(0, 0, 0, 0, 0, 0, 0);

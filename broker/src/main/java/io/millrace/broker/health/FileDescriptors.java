@@ -8,22 +8,23 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * How many files and connections a process has open, and how many it may have. A process that has no more can neither open logs nor take connections.
+ * The number of open file descriptors of a process, and its limit. At the limit, a broker can neither open logs nor
+ * accept connections.
  *
- * @param max 0 if nothing is known
+ * @param max the limit, or 0 if it is unknown
  */
 public record FileDescriptors(long open, long max) {
     public static final FileDescriptors UNKNOWN = new FileDescriptors(0, 0);
 
-    /** One while it is idle, two or more while it is read from its files or opened: docs/scale.md. */
+    /** A replica needs one descriptor while idle, and two or more while it is opened or read from its files. */
     private static final int PER_REPLICA = 3;
 
-    /** What Elasticsearch asks for; Kafka's documentation recommends 100,000. */
+    /** The limit that Elasticsearch requires. Kafka's documentation recommends 100,000. */
     private static final long MAX_USUAL = 65_536;
 
     private static final int LOW_PERCENT = 80;
 
-    /** Of this process; on systems that do not tell, {@link #UNKNOWN}. */
+    /** Returns the values of this process, or {@link #UNKNOWN} if the operating system does not report them. */
     public static FileDescriptors ofProcess() {
         if (!(ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean system)) {
             return UNKNOWN;
@@ -37,18 +38,18 @@ public record FileDescriptors(long open, long max) {
         }
     }
 
-    /** Whether so few are left that a restart, or some more partitions, may find none. */
+    /** Returns whether so few descriptors are left that a restart or a few more partitions may exhaust them. */
     boolean areLow() {
         return max > 0 && open > max / 100.0 * LOW_PERCENT;
     }
 
-    /** What to tell somebody who starts a broker with few of them. */
+    /** Returns the advice to log at startup if the limit is low. */
     public Optional<String> adviceAtStart() {
         return max == 0 || max >= MAX_USUAL
                 ? Optional.empty()
                 : Optional.of(String.format(
                         Locale.ROOT,
-                        "At most %,d files and connections can be open (ulimit -n): enough for about %,d replicas. %,d or more are usual",
+                        "The open file limit (ulimit -n) is %,d, which is enough for about %,d replicas." + " At least %,d is recommended",
                         max,
                         max / PER_REPLICA,
                         MAX_USUAL));

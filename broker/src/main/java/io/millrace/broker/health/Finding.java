@@ -1,9 +1,9 @@
 package io.millrace.broker.health;
 
 /**
- * One thing that is wrong now.
+ * One occurrence of a problem.
  *
- * @param subject what it is wrong with: a partition, a broker, a replica
- * @param detail figures, for people; may be another each time
+ * @param subject the affected partition, broker or replica
+ * @param detail a human-readable description, which may differ between checks
  */
 public record Finding(Problem problem, String subject, String detail) {}

@@ -9,12 +9,16 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
-/** How to ask what is wrong. For any thread. */
+/** The entry point for health reports. Thread-safe. */
 public final class Health {
     private final ActorRef<HealthWatch.Command> watch;
     private volatile HealthReport last;
 
-    /** @param spawn runs an actor of the broker's */
+    /**
+     * Starts the health monitor.
+     *
+     * @param spawn spawns an actor in the broker's actor system
+     */
     public Health(
             HealthWatch.Sources sources,
             Clock clock,
@@ -24,14 +28,14 @@ public final class Health {
         this.watch = spawn.apply(HealthWatch.create(sources, this, clock));
     }
 
-    /** What is wrong now; within about two seconds. */
+    /** Runs a check and returns its report, within about two seconds. */
     public CompletionStage<HealthReport> now() {
         CompletableFuture<HealthReport> answer = new CompletableFuture<>();
         watch.tell(new HealthWatch.Ask(answer));
         return answer;
     }
 
-    /** What was seen last, some seconds ago at most; before the first look, as if all were well. */
+    /** Returns the latest report, which is at most a few seconds old. Before the first check, it has no problems. */
     public HealthReport last() {
         return last;
     }

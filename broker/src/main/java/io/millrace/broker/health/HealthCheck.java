@@ -27,22 +27,22 @@ import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Decides what is wrong, from what was seen. One for one look. */
+/** A single health check, which derives problems from a broker's observations. */
 final class HealthCheck {
-    /** A follower of a partition that is awake is heard of ten times a second. */
+    /** How long a follower may leave requests unanswered. Unless quiesced, it responds ten times per second. */
     private static final long SILENT_MILLIS_MAX = 3_000;
 
     private static final Duration CLOCK_DIFFERENCE_MAX = Duration.ofMillis(500);
 
     /**
-     * What one broker sees.
+     * The observations of one broker.
      *
-     * @param missing what it lacks to be ready
-     * @param alive whether a broker can be reached
-     * @param statuses of its replicas that are awake; empty for one that has not answered
-     * @param asleep its replicas that were not asked, since they sleep
-     * @param committedBefore of partitions led here, the commit index some seconds ago
-     * @param clockDifferences by how much the clocks of other brokers differ from this one's, at least
+     * @param missing its unmet readiness conditions
+     * @param alive tests whether a broker is reachable
+     * @param statuses the statuses of its active replicas; empty for a replica that did not respond
+     * @param quiesced the number of its replicas that were not queried because they are quiesced
+     * @param committedBefore the commit index, a few seconds ago, of each partition that it leads
+     * @param clockDifferences a lower bound on each other broker's clock skew
      */
     record Seen(
             int brokerId,
@@ -59,15 +59,20 @@ final class HealthCheck {
             List<String> connectionLimitsReached,
             SortedMap<Integer, Duration> clockDifferences) {}
 
-    /** @param committed of partitions led here, the commit index now: for {@link Seen#committedBefore} of a later look */
-    record Result(List<Finding> findings, Figures figures, Map<PartitionKey, Long> committed) {}
+    /**
+     * The result of a check.
+     *
+     * @param committed the current commit index of each locally led partition, for {@link Seen#committedBefore} of a
+     *     later check
+     */
+    record Result(List<Finding> findings, Figures statistics, Map<PartitionKey, Long> committed) {}
 
     private final Seen seen;
     private final List<Finding> findings = new ArrayList<>();
     private final Map<PartitionKey, Long> committed = new HashMap<>();
     private int leaders;
     private int underReplicated;
-    private int withoutLeader;
+    private int offlinePartitions;
     private long lagEntriesMax;
     private long uncommittedEntriesMax;
 
@@ -82,7 +87,7 @@ final class HealthCheck {
         check.clocks();
         seen.metadata().topics().values().forEach(check::leadersOf);
         seen.statuses().forEach(check::replica);
-        Figures figures = new Figures(
+        Figures statistics = new Figures(
                 check.leaders,
                 (int) seen.statuses().keySet().stream()
                                 .filter(id -> !id.isOfMetadata())
@@ -90,10 +95,10 @@ final class HealthCheck {
                         + seen.asleep(),
                 seen.asleep(),
                 check.underReplicated,
-                check.withoutLeader,
+                check.offlinePartitions,
                 check.lagEntriesMax,
                 check.uncommittedEntriesMax);
-        return new Result(check.findings, figures, check.committed);
+        return new Result(check.findings, statistics, check.committed);
     }
 
     private void broker() {
@@ -102,8 +107,8 @@ final class HealthCheck {
             found(Problem.BROKER_NOT_READY, self, String.join(", ", seen.missing()));
         }
         long reserve = seen.reserve().bytes();
-        String room = ByteSize.text(seen.disk().freeBytes()) + " are free, the reserve is " + ByteSize.text(reserve);
-        if (seen.disk().space() != DiskSpace.AMPLE) {
+        String room = ByteSize.text(seen.disk().freeBytes()) + " free, the reserve is " + ByteSize.text(reserve);
+        if (seen.disk().space() != DiskSpace.NORMAL) {
             found(Problem.DISK_FULL, self, room);
         } else if (reserve > 0 && seen.disk().isKnown() && seen.disk().freeBytes() < 2 * reserve) {
             found(Problem.DISK_LOW, self, room);
@@ -112,8 +117,7 @@ final class HealthCheck {
             found(
                     Problem.FILE_DESCRIPTORS_LOW,
                     self,
-                    seen.files().open() + " files and connections are open, and no more than "
-                            + seen.files().max() + " can be");
+                    seen.files().open() + " of " + seen.files().max() + " file descriptors are in use");
         }
         seen.connectionLimitsReached().forEach(limit -> found(Problem.CONNECTION_LIMIT_REACHED, self, limit));
     }
@@ -127,22 +131,22 @@ final class HealthCheck {
         List<Integer> voters =
                 quorum.voters().stream().filter(seen.alive()::test).toList();
         if (voters.size() <= quorum.voters().size() / 2 && !quorum.voters().isEmpty()) {
-            // Where it runs it does not notice until something is asked of it.
+            // The controller itself does not notice the lost quorum until it gets a request.
             found(
                     Problem.NO_CONTROLLER,
                     "controller",
-                    "of the metadata voters " + quorum.voters() + " only " + voters + " can be reached");
+                    "only " + voters + " of the metadata voters " + quorum.voters() + " can be reached");
         } else if (controller.isEmpty() || !seen.alive().test(controller.getAsInt())) {
             found(
-                    Problem.CONTROLLER_CHANGES,
+                    Problem.CONTROLLER_FAILOVER,
                     "controller",
                     controller.isEmpty()
-                            ? "none is known"
-                            : "the last one was on broker " + controller.getAsInt() + ", which cannot be reached");
+                            ? "no controller is known"
+                            : "the last controller was on broker " + controller.getAsInt() + ", which cannot be reached");
         }
     }
 
-    /** If a clock is not that of most others, it is that one of which all of them tell. */
+    /** Checks for clock skew. If one clock differs from most others, all brokers report that one. */
     private void clocks() {
         SortedMap<Integer, Duration> differ = new TreeMap<>(seen.clockDifferences());
         differ.values().removeIf(difference -> difference.compareTo(CLOCK_DIFFERENCE_MAX) <= 0);
@@ -166,7 +170,7 @@ final class HealthCheck {
         for (int number = 0; number < topic.partitionCount(); number++) {
             Optional<Leader> leader = seen.leaders().apply(new PartitionKey(topic.id(), number));
             if (leader.isEmpty() || leader.get().readyRef() == null) {
-                withoutLeader++;
+                offlinePartitions++;
                 underReplicated += counts(topic.replicas(number)) ? 1 : 0;
                 found(Problem.NO_LEADER, topic.name() + "-" + number, "replicas on brokers " + topic.replicas(number));
             } else if (leader.get().broker().equals(OptionalInt.of(seen.brokerId()))) {
@@ -177,8 +181,8 @@ final class HealthCheck {
     }
 
     /**
-     * Whether it is this broker that counts a partition without leader as under-replicated, so that the brokers' figures add up: the
-     * first of its replicas' brokers that can be reached; if none can, the first of all.
+     * Returns whether this broker counts a leaderless partition as under-replicated. Exactly one broker does, so that
+     * the statistics can be summed: the first reachable replica, or else the first reachable broker.
      */
     private boolean counts(List<Integer> replicas) {
         return Stream.concat(replicas.stream(), seen.metadata().brokers().keySet().stream())
@@ -187,7 +191,10 @@ final class HealthCheck {
                 .equals(Optional.of(seen.brokerId()));
     }
 
-    /** Who sleeps is not asked: its followers have everything, but for those that were away when it fell asleep. */
+    /**
+     * Checks a quiesced partition without querying it. Its followers are up to date, except for those that were down
+     * when it quiesced.
+     */
     private void asleepWithout(TopicMetadata topic, int number) {
         ReplicaId own = new ReplicaId(topic.name(), topic.id(), number, seen.brokerId());
         List<Integer> replicas = topic.replicas(number);
@@ -210,7 +217,7 @@ final class HealthCheck {
     private void replica(ReplicaId id, Optional<PartitionStatus> answer) {
         String subject = id.topic() + "-" + id.partition() + " on broker " + id.brokerId();
         if (answer.isEmpty()) {
-            found(Problem.RECOVERING_REPLICA, subject, "it does not answer");
+            found(Problem.RECOVERING_REPLICA, subject, "it is not responding");
             return;
         }
         PartitionStatus status = answer.get();
@@ -221,7 +228,7 @@ final class HealthCheck {
                 found(
                         Problem.REBUILDING_REPLICA,
                         subject,
-                        "it has no vote yet" + (status.leader() == null ? ", and hears of no leader" : ""));
+                        "it cannot vote yet" + (status.leader() == null ? " and has no leader" : ""));
             default -> {}
         }
         if (status.damage() != null) {
@@ -257,18 +264,21 @@ final class HealthCheck {
         }
     }
 
-    /** Under load a follower is always a little behind: it counts only if it lacks what was committed some seconds ago. */
+    /**
+     * Returns why a follower is out of sync, if it is. Under load a follower always lags a little, so it counts only if
+     * it lacks entries that were committed a few seconds ago.
+     */
     private Optional<String> problemOf(Optional<PartitionStatus.Peer> peer, int broker, long mustHave) {
         if (!seen.alive().test(broker)) {
             return Optional.of("cannot be reached");
         } else if (peer.isEmpty()) {
-            return Optional.of("is no member of the group");
-        } else if (peer.get().awaitedMillis() > SILENT_MILLIS_MAX) {
-            return Optional.of("has been silent for " + peer.get().awaitedMillis() + " ms");
+            return Optional.of("is not a member of the Raft group");
+        } else if (peer.get().responseWaitMillis() > SILENT_MILLIS_MAX) {
+            return Optional.of("has not responded for " + peer.get().responseWaitMillis() + " ms");
         } else if (peer.get().matchIndex() < mustHave) {
             return Optional.of("lacks " + peer.get().lagEntries() + " entries");
         }
-        return peer.get().voter() ? Optional.empty() : Optional.of("has no vote yet");
+        return peer.get().voter() ? Optional.empty() : Optional.of("cannot vote yet");
     }
 
     private void found(Problem problem, String subject, String detail) {

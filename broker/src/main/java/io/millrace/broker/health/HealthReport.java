@@ -5,17 +5,17 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What one broker says is wrong.
+ * The problems that one broker reports.
  *
- * @param at when it looked
- * @param problems the worst first
+ * @param at the time of the check
+ * @param problems sorted by severity, the worst first
  */
-public record HealthReport(int brokerId, Instant at, Status status, List<Group> problems, Figures figures) {
+public record HealthReport(int brokerId, Instant at, Status status, List<Group> problems, Figures statistics) {
     public HealthReport {
         problems = List.copyOf(problems);
     }
 
-    /** The worst of its problems. */
+    /** The severity of the worst problem. */
     public enum Status {
         OK,
         WARNING,
@@ -28,24 +28,28 @@ public record HealthReport(int brokerId, Instant at, Status status, List<Group> 
     }
 
     /**
-     * All that have the same problem.
+     * All occurrences of one problem.
      *
-     * @param count of all
-     * @param since when the first of them was seen by this broker
-     * @param affected the first of them; bounded
+     * @param count the total number of occurrences
+     * @param since when this broker first saw the earliest of them
+     * @param affected the first occurrences, up to a limit
      */
     public record Group(
             Problem problem,
             Problem.Severity severity,
             int count,
             Instant since,
-            String whatToDo,
+            String remedy,
             List<Affected> affected) {
         public Group {
             affected = List.copyOf(affected);
         }
     }
 
-    /** @param since it was first seen by this broker; it may be older */
+    /**
+     * One occurrence of a problem.
+     *
+     * @param since when this broker first saw it; it may have started earlier
+     */
     public record Affected(String subject, String detail, Instant since) {}
 }

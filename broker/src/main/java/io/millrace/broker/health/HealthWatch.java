@@ -32,8 +32,8 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Looks what is wrong, every few seconds and when somebody asks, and logs one line when a kind of problem comes or goes. A look asks the
- * replicas of this broker that are awake.
+ * An actor that runs a health check every few seconds and on demand, and logs when a kind of problem appears or is
+ * resolved. A check queries all local replicas that are not quiesced.
  */
 public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
     private static final Duration EVERY = Duration.ofSeconds(5);
@@ -41,7 +41,7 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
 
     public sealed interface Command {}
 
-    /** Completed with what is seen now, or is just being seen; never fails. */
+    /** A request for a report. It is completed by the check in progress or a new one, and never fails. */
     record Ask(CompletableFuture<HealthReport> answer) implements Command {}
 
     private enum Look implements Command {
@@ -50,7 +50,7 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
 
     private record Answered(Map<ReplicaId, Optional<PartitionStatus>> statuses, int asleep) implements Command {}
 
-    /** What a look looks at. All of it may be asked from any thread. */
+    /** The inputs of a check. All of them must be thread-safe. */
     public record Sources(
             int brokerId,
             Readiness readiness,
@@ -70,13 +70,16 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
     private final Clock clock;
     private final ProblemHistory history = new ProblemHistory();
     private final List<CompletableFuture<HealthReport>> waiting = new ArrayList<>();
-    /** Of the last two looks by the timer: what a follower must have is between one and two periods old. */
+    /**
+     * The commit indexes of the last two periodic checks. The index that a follower must have is between one and two
+     * intervals old.
+     */
     private Map<PartitionKey, Long> committedBefore = Map.of();
 
     private Map<PartitionKey, Long> committedLast = Map.of();
     private boolean looking;
     private boolean byTimer;
-    /** A start takes its time, and says itself what it waits for. */
+    /** Problems are logged only after the broker was ready once. The startup logs its own progress. */
     private boolean wasReady;
 
     private Set<Problem> seenLast = Set.of();
@@ -170,7 +173,7 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
                 sources.files().get(),
                 sources.connectionLimitsReached().get(),
                 sources.clocks().differences()));
-        HealthReport report = history.report(sources.brokerId(), clock.instant(), result.findings(), result.figures());
+        HealthReport report = history.report(sources.brokerId(), clock.instant(), result.findings(), result.statistics());
         health.is(report);
         if (byTimer) {
             byTimer = false;
@@ -187,7 +190,7 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
         return this;
     }
 
-    /** What was seen twice: an election is not worth a line. */
+    /** Logs the problems that were seen in two consecutive checks, so that a normal election is not logged. */
     private void say(HealthReport report) {
         Set<Problem> now = EnumSet.noneOf(Problem.class);
         for (HealthReport.Group group : report.problems()) {
@@ -207,7 +210,7 @@ public final class HealthWatch extends AbstractBehavior<HealthWatch.Command> {
         Set<Problem> over = EnumSet.noneOf(Problem.class);
         over.addAll(told);
         over.removeAll(now);
-        over.forEach(problem -> getContext().getLog().info("{} is over", problem));
+        over.forEach(problem -> getContext().getLog().info("{} is resolved", problem));
         Set<Problem> toldNow = EnumSet.noneOf(Problem.class);
         toldNow.addAll(now);
         toldNow.removeIf(problem -> !seenLast.contains(problem) && !told.contains(problem));

@@ -11,7 +11,7 @@ import java.util.Optional;
  * @param totalBytes the container's memory limit, or else the machine's memory; 0 if it is unknown
  */
 public record MemoryLimit(long heapBytes, long totalBytes) {
-    /** What a broker with few partitions uses outside the heap, at least: code, threads and network buffers. */
+    /** The minimum off-heap memory of a broker with few partitions: code, threads and network buffers. */
     private static final long OFF_HEAP_BYTES = 300L << 20;
 
     public static MemoryLimit ofProcess() {

@@ -1,91 +1,78 @@
 package io.millrace.broker.health;
 
-/** What can be wrong, and what to do then. The names are part of the API: they are never used again for something else. */
+/**
+ * The health problems, each with its remedy. The names are part of the API and must never be reused with another
+ * meaning.
+ */
 public enum Problem {
     BROKER_NOT_READY(
             Severity.CRITICAL,
-            "If this lasts after a start: a majority of the metadata voters must run and reach each other. The broker's log says what it is waiting for."),
+            "If this persists after a start, check that a majority of the metadata voters is running and" + " that they can reach each other. The broker's log says what it is waiting for."),
     NO_LEADER(
             Severity.CRITICAL,
-            "Start the brokers that hold its replicas: a majority of them elects a leader. Right after a failure it takes seconds. If all"
-                    + " of them run, and one is REBUILDING_REPLICA, that one has no vote, since its disk was lost, and the others are no"
-                    + " majority of all: of two replicas, neither can go on alone, and nothing recovers the partition yet (docs/operations.md,"
-                    + " A lost disk)."),
+            "Start the brokers that hold the partition's replicas; a majority of them must run to elect a" + " leader. After a failure, an election takes a few seconds. A replica that reports" + " REBUILDING_REPLICA has lost its disk and cannot vote, so the others must form a majority" + " without it. With two replicas that is impossible, and the partition cannot be recovered" + " yet (see the operations guide on lost disks)."),
     NO_CONTROLLER(
             Severity.CRITICAL,
-            "Start the metadata voters (millrace cluster voters list): topics cannot be changed, and brokers cannot join, until a"
-                    + " majority of them runs. Records are written and read meanwhile."),
-    CONTROLLER_CHANGES(
+            "Start the metadata voters (millrace cluster voters list). Until a majority of them runs," + " topics cannot be changed and brokers cannot join. Producing and consuming are not affected."),
+    CONTROLLER_FAILOVER(
             Severity.WARNING,
-            "Nothing: another broker takes over within ten seconds of a crash, or forty if the broker is only silent. Topics cannot be changed until then."),
+            "No action is needed. Another broker takes over within 10 seconds of a crash, or within 40" + " seconds if the broker is unresponsive. Topics cannot be changed until then."),
     DISK_FULL(
             Severity.CRITICAL,
-            "Make room on the disk of millrace.data-dir: delete topics, keep less of them (millrace topic alter TOPIC --setting"
-                    + " retention.ms=...), move partitions to other brokers (millrace topic reassign TOPIC:PARTITION --to ...), or"
-                    + " enlarge the disk. Leaders here refuse records until more than millrace.disk-reserve is free, and then go on"
-                    + " by themselves."),
+            "Free space on the disk of millrace.data-dir: delete topics, reduce their retention" + " (millrace topic alter TOPIC --config retention.ms=...), reassign partitions to other" + " brokers (millrace topic reassign TOPIC:PARTITION --to ...), or enlarge the disk. Leaders on" + " this broker reject writes until more than millrace.disk-reserve is free, and then resume" + " automatically."),
     FAILED_REPLICA(
             Severity.CRITICAL,
-            "Look at the disk and at the broker's log, then restart the broker: that opens the replica's log anew. Its group goes on"
-                    + " with the others."),
+            "Check the disk and the broker's log, then restart the broker to reopen the replica's log." + " The partition continues on its other replicas."),
     DAMAGED_REPLICA(
             Severity.WARNING,
-            "With three replicas or more it is rebuilt from the others by itself, when all of them run. With fewer, read what can be"
-                    + " read into another topic. Look at the disk."),
+            "With three or more replicas, it is rebuilt automatically once all the others are running." + " With fewer, copy the readable records to another topic. Check the disk."),
     REBUILDING_REPLICA(
             Severity.WARNING,
-            "Nothing, if its partition has a leader: it gets its records from that, and then its vote. Without one it gets nothing: those"
-                    + " of the other replicas that run must be a majority of all, itself included: two of three, but one of two is none"
-                    + " (docs/operations.md, A lost disk)."),
+            "No action is needed if the partition has a leader: the replica catches up from the leader and" + " then becomes a voter again. To elect a leader, the other running replicas must be a" + " majority of all replicas. Two of three are, but one of two is not (see the operations" + " guide on lost disks)."),
     RECOVERING_REPLICA(
             Severity.WARNING,
-            "Nothing, if the broker has just started: it reads its log. If this lasts, look at the disk and at the broker's log."),
+            "No action is needed if the broker has just started and is reading its logs. If this persists," + " check the disk and the broker's log."),
     UNDER_REPLICATED(
             Severity.WARNING,
-            "Start the brokers that cannot be reached. One that is gone for good is replaced by"
-                    + " millrace broker decommission BROKER. A replica that lacks entries catches up by itself; if it lacks no fewer"
-                    + " after some minutes, see whether its broker has another problem, such as DISK_FULL or FAILED_REPLICA, and its"
-                    + " log."),
+            "Start the brokers that cannot be reached. Replace a permanently lost broker with" + " millrace broker decommission BROKER. A lagging replica catches up automatically. If its lag" + " has not decreased after a few minutes, check its broker's log and look for other problems" + " there, such as DISK_FULL or FAILED_REPLICA."),
     BROKER_DOWN(
             Severity.WARNING,
-            "Start it again on its data directory. If that is lost, start it on an empty one: of partitions with three replicas or more it"
-                    + " gets everything again from the others; with fewer, see docs/operations.md, A lost disk, first."),
+            "Restart the broker with its data directory. If that is lost, start it with an empty one;" + " partitions with three or more replicas are then restored from the other replicas. If any" + " have fewer, first read the operations guide on lost disks."),
     DISK_LOW(
             Severity.WARNING,
-            "Less than twice millrace.disk-reserve is free: give the disk more room, or shorten the retention of topics."),
+            "Less than twice millrace.disk-reserve is free. Enlarge the disk, or reduce the retention of topics."),
     CLOCK_SKEW(
             Severity.WARNING,
-            "Let the machines keep their time (NTP). Retention goes by the time that most brokers have; records without a timestamp get that, or their broker's if it is later."),
+            "Synchronize the machines' clocks with NTP. Retention uses the time that most brokers agree on." + " Records without a timestamp get that time, or their broker's time if it is later."),
     FILE_DESCRIPTORS_LOW(
             Severity.WARNING,
-            "Let the process open more files (ulimit -n, LimitNOFILE of systemd; three for each replica) and restart the broker. With none"
-                    + " left, replicas fail and clients cannot connect."),
+            "Raise the open file limit (ulimit -n, or LimitNOFILE in systemd; allow three per replica) and" + " restart the broker. At the limit, replicas fail and clients cannot connect."),
     CONNECTION_LIMIT_REACHED(
             Severity.WARNING,
             "The port rejects new connections until others close. Find the clients that hold them (the broker's"
                     + " log names a rejected one), or raise ulimit -n and restart the broker.");
 
-    /** How bad it is. */
+    /** The severity of a problem. */
     public enum Severity {
-        /** Everything is served; less can go wrong than usual. */
+        /** All requests are served, but with less fault tolerance than usual. */
         WARNING,
-        /** Something is not served, or will not be without somebody who does something about it. */
+        /** Some requests are not served, or will not be unless an operator intervenes. */
         CRITICAL
     }
 
     private final Severity severity;
-    private final String whatToDo;
+    private final String remedy;
 
-    Problem(Severity severity, String whatToDo) {
+    Problem(Severity severity, String remedy) {
         this.severity = severity;
-        this.whatToDo = whatToDo;
+        this.remedy = remedy;
     }
 
     public Severity severity() {
         return severity;
     }
 
-    public String whatToDo() {
-        return whatToDo;
+    public String remedy() {
+        return remedy;
     }
 }

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Since when each problem is there, from one look to the next. */
+/** The time at which each problem was first seen, carried from one check to the next. */
 final class ProblemHistory {
     static final int AFFECTED_MAX = 100;
 
@@ -17,8 +17,12 @@ final class ProblemHistory {
 
     private Map<Key, Instant> since = Map.of();
 
-    /** @param findings all that there are now; at most one for each problem and subject */
-    HealthReport report(int brokerId, Instant now, List<Finding> findings, Figures figures) {
+    /**
+     * Builds the report for a check.
+     *
+     * @param findings all current findings, at most one for each problem and subject
+     */
+    HealthReport report(int brokerId, Instant now, List<Finding> findings, Figures statistics) {
         Map<Key, Instant> next = new HashMap<>();
         Map<Problem, List<HealthReport.Affected>> byProblem = new EnumMap<>(Problem.class);
         for (Finding finding : findings) {
@@ -36,7 +40,7 @@ final class ProblemHistory {
                 .reversed()
                 .thenComparing(HealthReport.Group::problem));
         Optional<Problem.Severity> worst = groups.stream().findFirst().map(HealthReport.Group::severity);
-        return new HealthReport(brokerId, now, HealthReport.Status.of(worst), groups, figures);
+        return new HealthReport(brokerId, now, HealthReport.Status.of(worst), groups, statistics);
     }
 
     private static HealthReport.Group group(Problem problem, List<HealthReport.Affected> affected) {
@@ -49,7 +53,7 @@ final class ProblemHistory {
                 problem.severity(),
                 affected.size(),
                 first,
-                problem.whatToDo(),
+                problem.remedy(),
                 affected.subList(0, Math.min(AFFECTED_MAX, affected.size())));
     }
 }

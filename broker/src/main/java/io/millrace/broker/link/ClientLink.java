@@ -21,12 +21,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One client's connection. What is not said otherwise is for the thread of all links. */
+/** The server side of one native client connection. Unless noted otherwise, methods run on the event loop thread. */
 final class ClientLink implements LinkChannel, FrameTaker {
     private static final Logger LOG = LoggerFactory.getLogger(ClientLink.class);
 
     private static final int METHOD_BYTES_MAX = 100;
-    /** As long as Akka gRPC waits for its clients. */
+    /** The stall timeout, which matches Akka gRPC's idle timeout. */
     private static final long STALLED_MILLIS = 300_000;
 
     private final SocketChannel channel;
@@ -44,23 +44,28 @@ final class ClientLink implements LinkChannel, FrameTaker {
     private volatile LinkService.@Nullable Session session;
 
     private final Queue<ByteBuffer> arrived = new ConcurrentLinkedQueue<>();
-    /** How often something has arrived since it was 0. Who makes it 1 serves, until it is 0 again. */
+    /**
+     * The number of arrivals since the queue was last drained. The thread that raises it to 1 starts draining, which
+     * continues until it is 0 again.
+     */
     private final AtomicInteger arrivals = new AtomicInteger();
 
-    /** Requests that have come, and whose answers the socket does not have yet. */
+    /** The number of requests whose responses have not been written to the socket yet. */
     private final AtomicInteger open = new AtomicInteger();
 
     private final StallWatch requestWatch = new StallWatch(STALLED_MILLIS);
     private final StallWatch answerWatch = new StallWatch(STALLED_MILLIS);
     private volatile boolean stopping;
-    /** Nothing is said any more. */
+    /** Whether the output has been shut down. */
     private boolean finished;
 
     private final AtomicBoolean ended = new AtomicBoolean();
 
     /**
-     * @param requestsMax that are open; more wait in the client
-     * @param identity of this broker
+     * Registers a connection with the event loop.
+     *
+     * @param requestsMax the maximum number of requests in flight; further ones wait in the client
+     * @param identity the identity of this broker
      */
     ClientLink(
             SocketChannel channel,
@@ -93,13 +98,13 @@ final class ClientLink implements LinkChannel, FrameTaker {
         }
     }
 
-    // ------------------------------------------------------------------------------------------------------- requests
+    // Requests.
 
     @Override
     public boolean begins(int bytes) {
         LinkService.Session known = session;
         if (known == null && bytes > METHOD_BYTES_MAX) {
-            throw new IllegalArgumentException("this is no client of Millrace");
+            throw new IllegalArgumentException("invalid handshake; the peer is not a Millrace client");
         }
         return known == null || (!finished && known.admits(bytes));
     }
@@ -130,7 +135,7 @@ final class ClientLink implements LinkChannel, FrameTaker {
         LinkService.Session opened =
                 service.open(method, String.valueOf(channel.socket().getRemoteSocketAddress()));
         if (opened == null) {
-            throw new IllegalArgumentException("there is no method '" + method + "'");
+            throw new IllegalArgumentException("unknown method '" + method + "'");
         }
         session = opened;
         writer.send(List.of(StandardCharsets.UTF_8.encode(identity)));
@@ -140,12 +145,12 @@ final class ClientLink implements LinkChannel, FrameTaker {
         if (open.incrementAndGet() >= requestsMax) {
             key.interestOpsAnd(~SelectionKey.OP_READ);
             if (open.get() < requestsMax) {
-                resume(); // whoever answered meanwhile may have been too early
+                resume(); // a concurrent response may have resumed reading before the pause
             }
         }
     }
 
-    /** For any thread. */
+    /** Resumes reading. Thread-safe. */
     private void resume() {
         if (key.isValid()) {
             key.interestOpsOr(SelectionKey.OP_READ);
@@ -153,7 +158,7 @@ final class ClientLink implements LinkChannel, FrameTaker {
         }
     }
 
-    /** By one thread at a time. */
+    /** Dispatches the queued requests. Runs on one thread at a time. */
     private void serve() {
         LinkService.Session known = session;
         int seen = arrivals.get();
@@ -165,21 +170,21 @@ final class ClientLink implements LinkChannel, FrameTaker {
                 seen = arrivals.addAndGet(-seen);
             }
         } catch (RuntimeException e) {
-            LOG.debug("A client's connection ends", e);
+            LOG.debug("Closing a client connection", e);
             close();
         }
     }
 
-    /** Without an answer its client would wait for nothing. */
+    /** Closes the connection, because the client would otherwise wait forever for the response. */
     private @Nullable Void failed(Throwable thrown) {
-        LOG.warn("A client's connection ends, since a request of it cannot be answered", thrown);
+        LOG.warn("Closing a client connection because a request failed unexpectedly", thrown);
         close();
         return null;
     }
 
-    // -------------------------------------------------------------------------------------------------------- answers
+    // Responses.
 
-    /** For any thread. */
+    /** Sends a response. Thread-safe. */
     private void send(LinkService.Reply reply) {
         writer.add(reply.message(), reply.tail(), () -> {
             reply.taken().run();
@@ -198,16 +203,16 @@ final class ClientLink implements LinkChannel, FrameTaker {
         }
     }
 
-    // -------------------------------------------------------------------------------------------------------- the end
+    // Shutdown.
 
-    /** Now and then. */
+    /** Closes the connection if the client has stalled. Called periodically. */
     void endIfStalled(long nowMillis) {
         boolean isToSay = session == null || frames.isWithinFrame();
         if (requestWatch.isStalled(isToSay && isReading(), frames.takenBytes(), nowMillis)) {
-            LOG.info("A client's connection ends: it has sent no more of a request for {} ms", STALLED_MILLIS);
+            LOG.info("Closing a client connection: an incomplete request made no progress for {} ms", STALLED_MILLIS);
             close();
         } else if (answerWatch.isStalled(writer.queuedBytes() > 0, writer.progress(), nowMillis)) {
-            LOG.info("A client's connection ends: it has taken no answers for {} ms", STALLED_MILLIS);
+            LOG.info("Closing a client connection: the client has not read any responses for {} ms", STALLED_MILLIS);
             close();
         }
     }
@@ -216,7 +221,9 @@ final class ClientLink implements LinkChannel, FrameTaker {
         return key.isValid() && (key.interestOps() & SelectionKey.OP_READ) != 0;
     }
 
-    /** Refuses more requests; ends when those that are worth it are answered. */
+    /**
+     * Rejects further requests, and ends the connection once the requests that must be drained have their responses.
+     */
     void stop() {
         LinkService.Session known = session;
         stopping = true;
@@ -236,7 +243,10 @@ final class ClientLink implements LinkChannel, FrameTaker {
         }
     }
 
-    /** The client closes the connection when it sees the end: if this side did, what it was told last might get lost. */
+    /**
+     * Shuts down the output only, and lets the client close the connection. A full close could discard the last
+     * responses.
+     */
     private void finish() {
         finished = true;
         try {
@@ -246,7 +256,7 @@ final class ClientLink implements LinkChannel, FrameTaker {
         }
     }
 
-    /** For any thread. */
+    /** Closes the connection. Thread-safe. */
     @Override
     public void close() {
         LinkChannel.closeQuietly(channel);

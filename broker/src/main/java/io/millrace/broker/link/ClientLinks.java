@@ -19,7 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** The links of all clients, with the one thread that looks after them. */
+/** The server for the native protocol. One event loop thread handles all client connections. */
 public final class ClientLinks implements Closeable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientLinks.class);
 
@@ -38,13 +38,13 @@ public final class ClientLinks implements Closeable {
                  new ChannelLoop.Tick(TICK_MILLIS, this::tick), trouble -> LOG.atLevel(
                                 trouble instanceof Error ? Level.ERROR : Level.DEBUG)
                         .setCause(trouble)
-                        .log("A client's connection ends"));
+                        .log("Closing a client connection"));
     }
 
     /**
-     * Has the port from now on; serves nobody yet.
+     * Binds the port without accepting clients yet.
      *
-     * @throws RefusedException if the port cannot be had
+     * @throws RefusedException if the port is unavailable
      */
     public static ClientLinks open(BrokerSettings settings, Predicate<SocketChannel> admission) {
         int port = settings.frontDoor().linkPort();
@@ -54,24 +54,24 @@ public final class ClientLinks implements Closeable {
             Acceptor door = Acceptor.bind(
                     listen,
                     admission,
-                    trouble -> LOG.warn("Cannot take a client's connection: {}", trouble.getMessage()));
+                    trouble -> LOG.warn("Cannot accept a client connection: {}", trouble.getMessage()));
             if (port == 0 && settings.needsPort(door.port())) {
-                try (door) { // which keeps the port until there is another
+                try (door) { // hold this port until another one is bound
                     return open(settings, admission);
                 }
             }
             return new ClientLinks(door);
         } catch (IOException e) {
             throw new RefusedException(
-                    "millrace.client.link-port: cannot listen on " + listen + ": " + e.getMessage(), e);
+                    "millrace.client.native-port: cannot listen on " + listen + ": " + e.getMessage(), e);
         }
     }
 
     /**
-     * Lets clients in.
+     * Starts accepting clients.
      *
-     * @param executor for what they ask
-     * @param requestsMax of one client that are open; more wait there
+     * @param executor runs the requests
+     * @param requestsMax the maximum number of requests in flight per connection; further ones wait in the client
      */
     public void serve(LinkService service, Executor executor, int requestsMax) {
         door.open(loop, caller -> letIn(caller, service, executor, requestsMax));
@@ -97,25 +97,27 @@ public final class ClientLinks implements Closeable {
         }
     }
 
-    /** Where clients connect to. */
+    /** Returns the bound port. */
     public int port() {
         return door.port();
     }
 
-    /** What clients hear first, so that they know whom they have reached. */
+    /**
+     * Returns the identity that is sent in the handshake, so that a client can verify that it reached the right broker.
+     */
     public String identity() {
         return identity;
     }
 
-    /** How many there are. */
+    /** Returns the number of open connections. */
     public int count() {
         return links.size();
     }
 
     /**
-     * Takes no more connections and requests, and answers what was asked to be written.
+     * Stops accepting connections and requests, and drains the produce requests in flight.
      *
-     * @return completes when that is done and all clients have gone
+     * @return a future that completes when all clients have disconnected
      */
     public CompletableFuture<Void> stop() {
         loop.execute(() -> {

@@ -6,49 +6,55 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** What clients can ask over links. For any thread. */
+/** The service behind the native protocol. Thread-safe. */
 public interface LinkService {
     /**
-     * A client has connected.
+     * Opens a session for a new connection.
      *
-     * @param method what it wants, as its first frame says
-     * @param client its address
-     * @return null if there is no such method
+     * @param method the method name from the client's first frame
+     * @param client the client's address
+     * @return the session, or null if the method is unknown
      */
     @Nullable Session open(String method, String client);
 
-    /** The requests of one connection. */
+    /** The handler for the requests of one connection. */
     interface Session {
-        /** Whether there is room for a request of this size, of which nothing is kept yet. By the thread of all links: must be quick. */
+        /**
+         * Returns whether a request of this size is admitted, before any of it is buffered. Runs on the event loop
+         * thread, so it must be fast.
+         */
         boolean admits(int bytes);
 
-        /** Why there was none for the request that was asked about last. */
+        /** Returns the error response for the last request that was not admitted. */
         Reply refusal(ByteBuffer start);
 
         /**
-         * Answers what was admitted. Called for one request after the other, in order.
+         * Handles an admitted request. Called sequentially, in request order.
          *
-         * @return never fails
-         * @throws RuntimeException if this is no request; it ends the connection
+         * @return the response; the stage never fails
+         * @throws RuntimeException if the request is malformed, which closes the connection
          */
         CompletionStage<Reply> answer(ByteBuffer request);
 
-        /** Refuses all requests from now on. */
+        /** Rejects all further requests. */
         void stop();
 
-        /** Whether a broker that stops should answer first what it has; otherwise clients ask another. */
+        /**
+         * Returns whether a stopping broker should finish the requests in flight. Otherwise clients retry on another
+         * broker.
+         */
         boolean isWorthWaitingFor();
 
-        /** Nobody waits for answers any more. Called once. */
+        /** Releases all resources, because the connection is closed. Called once. */
         void end();
     }
 
     /**
-     * An answer.
+     * A response.
      *
-     * @param message in pieces that must not change any more
-     * @param tail what it ends with, from files; null if that is all
-     * @param taken told when it is on its way
+     * @param message the buffers to send, which must not change afterwards
+     * @param tail file contents to send after the buffers, or null
+     * @param onSent called when the response has been written
      */
     record Reply(List<ByteBuffer> message, @Nullable FrameTail tail, Runnable taken) {}
 }

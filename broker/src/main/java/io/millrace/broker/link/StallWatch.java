@@ -1,8 +1,8 @@
 package io.millrace.broker.link;
 
 /**
- * Tells a client that does not go on, as one whose process stands still or whose machine has vanished: half of a request, and answers that wait
- * to be taken, hold memory, and files that are deleted already.
+ * A detector for clients that make no progress, for example because their process is paused or their host has failed.
+ * Their incomplete requests and unread responses hold memory, and keep deleted files open.
  */
 final class StallWatch {
     private final long patienceMillis;
@@ -14,10 +14,10 @@ final class StallWatch {
     }
 
     /**
-     * Whether it has done nothing for too long. To be asked again and again.
+     * Returns whether the client has made no progress for the timeout. Must be called periodically.
      *
-     * @param isItsTurn whether it has anything to do
-     * @param progress a number from 0 on that changes whenever it does something
+     * @param progressExpected whether the client has anything to send or read
+     * @param progress a non-negative counter that changes whenever the client makes progress
      */
     boolean isStalled(boolean isItsTurn, long progress, long nowMillis) {
         if (!isItsTurn || progress != lastProgress) {

@@ -11,11 +11,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Makes rates of what has been counted in each partition that is led here. */
+/** The conversion of the counters of locally led partitions into rates. */
 public final class LoadRates {
     private Map<ReplicaId, Counted> counted = new HashMap<>();
 
-    /** Of one partition, since it is led here. */
+    /** The rates of one partition since this broker became its leader. */
     private static final class Counted {
         private final MovingRate in = new MovingRate();
         private final MovingRate out = new MovingRate();
@@ -48,9 +48,9 @@ public final class LoadRates {
     }
 
     /**
-     * What is led here now, and what has passed there since the calls before.
+     * Returns the locally led partitions with their rates, updated by the traffic since the previous call.
      *
-     * @param nowNanos by a clock that does not go back
+     * @param nowNanos the current monotonic time
      */
     public List<TopicLoad> sample(LedPartitions led, long nowNanos) {
         Map<ReplicaId, Counted> still = new HashMap<>();

@@ -10,18 +10,20 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
-/** Tells the controller, again and again, what this broker leads and how much passes there. */
+/** An actor that periodically reports this broker's led partitions and their throughput to the controller. */
 public final class LoadReporter {
     private LoadReporter() {}
 
-    /** It is time. */
+    /** Triggers a report. */
     public enum Tick {
         INSTANCE
     }
 
     /**
-     * @param diskFull whether leaders here take no records for want of room
-     * @param monotonicNanos a clock that does not go back
+     * Creates the behavior.
+     *
+     * @param diskFull whether local leaders reject writes for lack of disk space
+     * @param monotonicNanos a monotonic clock
      */
     public static Behavior<Tick> create(
             int brokerId,

@@ -1,8 +1,8 @@
 package io.millrace.broker.load;
 
 /**
- * Something a second, as a mean that forgets exponentially. The first value counts in full, as there is nothing to be remembered
- * beside it: a broker that has just taken over a partition knows soon what passes there.
+ * An exponentially weighted moving average of a rate per second. The first sample has full weight, so that a new leader
+ * quickly knows its partition's load.
  */
 final class MovingRate {
     private static final double FORGET_AFTER_SECONDS = 30;
@@ -10,7 +10,7 @@ final class MovingRate {
     private double perSecond;
     private double weightSeconds;
 
-    /** So much within so many seconds, more than 0. */
+    /** Adds a sample of {@code amount} over {@code seconds}, which must be positive. */
     void add(long amount, double seconds) {
         weightSeconds = weightSeconds * Math.exp(-seconds / FORGET_AFTER_SECONDS) + seconds;
         perSecond += ((double) amount / seconds - perSecond) * seconds / weightSeconds;

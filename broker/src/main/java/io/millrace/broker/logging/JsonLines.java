@@ -15,10 +15,11 @@ import java.util.TreeMap;
 import org.slf4j.event.KeyValuePair;
 
 /**
- * One JSON object a line: time, level, logger, thread, broker, message, and where they are known partition, term and error.
+ * A Logback encoder that writes one JSON object per line. The fields are time, level, logger, thread, broker and
+ * message, plus partition, term and error where they are known.
  *
- * <p>The partition is that of the first argument of the message that is a replica, so that nobody who logs has to say it twice. Other
- * fields are the key-value pairs that were given with the message.
+ * <p>The partition comes from the first message argument that is a replica id, so callers need not pass it twice. Any
+ * other fields are the event's key-value pairs.
  */
 final class JsonLines extends EncoderBase<ILoggingEvent> {
     private static final JsonFactory JSON = new JsonFactory();
@@ -46,7 +47,7 @@ final class JsonLines extends EncoderBase<ILoggingEvent> {
         try (JsonGenerator out = JSON.createGenerator(bytes)) {
             write(event, out);
         } catch (IOException e) {
-            throw new UncheckedIOException("memory cannot fail", e);
+            throw new UncheckedIOException("writing to memory failed", e);
         }
         bytes.write('\n');
         return bytes.toByteArray();

@@ -15,7 +15,10 @@ import java.nio.file.Path;
 import java.util.Iterator;
 import org.slf4j.LoggerFactory;
 
-/** Sends the log where the settings say, in the form that they say. Before that, {@code logback.xml} has it on the console. */
+/**
+ * The configuration of the log's destination and format from the broker's settings. Until it is applied,
+ * {@code logback.xml} logs to the console.
+ */
 public final class Logging {
     private static final long FILE_BYTES_MAX = 64L << 20;
     private static final long ALL_FILES_BYTES_MAX = 1L << 30;
@@ -23,16 +26,16 @@ public final class Logging {
 
     private Logging() {}
 
-    /** For a process that is this broker and nothing else. */
+    /** Configures logging for a process that runs only this broker. */
     public static void configure(BrokerSettings settings) {
-        // Else it is embedded in an application that logs in its own way.
+        // Otherwise the broker is embedded in an application with its own logging backend.
         if (LoggerFactory.getILoggerFactory() instanceof LoggerContext context) {
             configure(settings, context);
         }
     }
 
     static void configure(BrokerSettings settings, LoggerContext context) {
-        // For the patterns, here and in logback.xml.
+        // Used by the patterns here and in logback.xml.
         context.putProperty("broker", Integer.toString(settings.brokerId()));
         boolean json = settings.logFormat() == BrokerSettings.LogFormat.JSON;
         if (json) {
@@ -58,11 +61,11 @@ public final class Logging {
             context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(appender);
         } else {
             context.getLogger(Logging.class)
-                    .warn("millrace.log-file: {} cannot be written, so nothing is logged there", file);
+                    .warn("millrace.log-file: cannot write to {}; file logging is disabled", file);
         }
     }
 
-    /** A new file each day, and when one is too large; the old ones are kept for some time, and up to some size together. */
+    /** Creates an appender that rolls daily and at a size limit. Old files are limited by age and by total size. */
     static RollingFileAppender<ILoggingEvent> rolling(
             Path file,
             long fileBytesMax,

@@ -3,7 +3,9 @@ package io.millrace.broker.management;
 import io.millrace.broker.grpc.JsonActions;
 import java.util.List;
 
-/** What changes the cluster: the administrative calls of the gRPC API, each under its name in {@link JsonActions}. */
+/**
+ * The endpoints that change the cluster. Each is an administrative gRPC call, under its name in {@link JsonActions}.
+ */
 final class Changes {
     private Changes() {}
 

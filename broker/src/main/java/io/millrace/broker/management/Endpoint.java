@@ -12,21 +12,23 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * One thing that can be asked over HTTP.
+ * An HTTP method and path, with its handler.
  *
- * @param path with parameters in braces, each a whole segment: {@code /api/v1/topics/{topic}}
+ * @param path the path template, in which each parameter is a whole segment in braces: {@code /api/v1/topics/{topic}}
  */
 record Endpoint(HttpMethod method, String path, Handler handler) {
 
-    /** Answers a request; may throw, or fail, with what {@link Errors} can tell. */
+    /** A request handler. It may throw or fail with any exception that {@link Errors} can map. */
     @FunctionalInterface
     interface Handler {
         CompletionStage<HttpResponse> answer(Asked asked);
     }
 
     /**
-     * @param parameters of the path, in order
-     * @param body of a POST; empty otherwise
+     * A request to an endpoint.
+     *
+     * @param parameters the path parameters, in order
+     * @param body the body of a POST, otherwise empty
      */
     record Asked(List<String> parameters, String body) {
         Asked {
@@ -38,12 +40,12 @@ record Endpoint(HttpMethod method, String path, Handler handler) {
         }
     }
 
-    /** A page that is there at once. */
+    /** Creates a GET endpoint whose JSON content is available immediately. */
     static Endpoint page(String path, Supplier<Object> content) {
         return get(path, asked -> CompletableFuture.completedFuture(Json.ok(content.get())));
     }
 
-    /** A page that others have to be asked for. */
+    /** Creates a GET endpoint whose JSON content is computed asynchronously. */
     static Endpoint later(String path, Function<Asked, CompletionStage<?>> content) {
         return get(path, asked -> content.apply(asked).thenApply(Json::ok));
     }
@@ -52,12 +54,12 @@ record Endpoint(HttpMethod method, String path, Handler handler) {
         return new Endpoint(HttpMethods.GET, path, handler);
     }
 
-    /** A change; its body is JSON. */
+    /** Creates a POST endpoint with a JSON body. */
     static Endpoint post(String path, Handler handler) {
         return new Endpoint(HttpMethods.POST, path, handler);
     }
 
-    /** The parameters in this path; empty if the path is another one. */
+    /** Returns the path parameters, or empty if the path does not match. */
     Optional<List<String>> match(List<String> segments) {
         String[] own = path.substring(1).split("/", -1);
         if (own.length != segments.size()) {

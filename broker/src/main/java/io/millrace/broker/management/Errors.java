@@ -5,7 +5,7 @@ import io.millrace.broker.grpc.HttpErrors;
 import io.millrace.broker.grpc.ProtoJson;
 import java.util.Map;
 
-/** How a page, or a change, says that it cannot be had. */
+/** The error responses of the HTTP API. */
 final class Errors {
     private record Problem(String reason, String message, Map<String, String> data) {}
 
@@ -15,7 +15,7 @@ final class Errors {
         return Json.of(status, new Problem(reason, message, Map.of()));
     }
 
-    /** As gRPC clients would be told, with the HTTP status of that. */
+    /** Maps an exception to the same error that a gRPC client would get, with the corresponding HTTP status. */
     static HttpResponse of(Throwable thrown) {
         if (thrown instanceof Refused refused) {
             return of(refused.status, refused.reason, String.valueOf(refused.getMessage()));
@@ -24,7 +24,7 @@ final class Errors {
         return Json.of(error.status(), new Problem(error.reason(), error.message(), ProtoJson.errorData(error.data())));
     }
 
-    /** For what only HTTP knows. */
+    /** An error that exists only in the HTTP API. */
     static final class Refused extends RuntimeException {
         private final int status;
         private final String reason;

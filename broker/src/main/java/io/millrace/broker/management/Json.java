@@ -11,7 +11,7 @@ import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import io.millrace.broker.Failure;
 
-/** Answers in JSON, indented: people read them with curl. */
+/** JSON requests and responses. Responses are indented, because operators read them with curl. */
 final class Json {
     private static final ObjectMapper MAPPER = new ObjectMapper()
             .registerModule(new Jdk8Module())
@@ -32,11 +32,15 @@ final class Json {
                     .withStatus(StatusCodes.get(status))
                     .withEntity(ContentTypes.APPLICATION_JSON, MAPPER.writeValueAsBytes(content));
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException(e); // Records of plain values: a fault of ours.
+            throw new IllegalStateException(e); // The content is always plain records, so this is a bug.
         }
     }
 
-    /** @throws io.millrace.broker.FailureException if it is not what this type has, in JSON */
+    /**
+     * Parses a request body.
+     *
+     * @throws io.millrace.broker.FailureException if it is not valid JSON for this type
+     */
     static <T> T read(String body, Class<T> type) {
         try {
             T read = MAPPER.readValue(body, type);
@@ -46,6 +50,6 @@ final class Json {
         } catch (JsonProcessingException e) {
             throw new Failure.InvalidRequest("body", e.getOriginalMessage()).asException();
         }
-        throw new Failure.InvalidRequest("body", "is null").asException();
+        throw new Failure.InvalidRequest("body", "must not be null").asException();
     }
 }

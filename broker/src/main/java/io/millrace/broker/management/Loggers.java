@@ -11,7 +11,10 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
-/** What is logged, from now until the process ends. All brokers of one process share it. */
+/**
+ * The inspection and modification of log levels. Changes last until the process ends, and affect all brokers in the
+ * process.
+ */
 final class Loggers {
     private static final List<String> LEVELS = List.of("OFF", "ERROR", "WARN", "INFO", "DEBUG", "TRACE");
     private static final String INHERIT = "INHERIT";
@@ -20,15 +23,23 @@ final class Loggers {
 
     record Page(List<String> levels, List<Entry> loggers) {}
 
-    /** @param level what holds for it and all below that have none of their own */
+    /**
+     * A logger with an explicit level.
+     *
+     * @param level applies to this logger and to all descendants without a level of their own
+     */
     record Entry(String logger, String level) {}
 
-    /** @param level one of those of the page, or INHERIT for that of the next logger above */
+    /**
+     * A request to change a level.
+     *
+     * @param level one of the listed levels, or INHERIT to use the parent logger's
+     */
     record Change(
             @JsonProperty(value = "logger", required = true) @Nullable String logger,
             @JsonProperty(value = "level", required = true) @Nullable String level) {}
 
-    /** Those that have a level of their own. */
+    /** Returns the loggers that have an explicit level. */
     static Page page() {
         return new Page(
                 LEVELS,
@@ -46,22 +57,25 @@ final class Loggers {
         if (!LEVELS.contains(level) && !level.equals(INHERIT)) {
             throw new Failure.InvalidRequest(
                             "level",
-                            "is one of " + String.join(", ", LEVELS) + ", " + INHERIT + ", not '" + level + "'")
+                            "must be one of " + String.join(", ", LEVELS) + ", " + INHERIT + ", not '" + level + "'")
                     .asException();
         } else if (isRoot && level.equals(INHERIT)) {
-            throw new Failure.InvalidRequest("level", "ROOT has no logger above it").asException();
+            throw new Failure.InvalidRequest("level", "the ROOT logger has no parent to inherit from").asException();
         } else if (!isRoot && !isKnown(name)) {
             throw new Errors.Refused(
-                    404, "UNKNOWN_LOGGER", "nothing logs as '" + name + "', and nothing below it, in this process");
+                    404, "UNKNOWN_LOGGER", "this process has no logger named '" + name + "' or below it");
         }
         context()
                 .getLogger(isRoot ? Logger.ROOT_LOGGER_NAME : name)
                 .setLevel(level.equals(INHERIT) ? null : Level.toLevel(level));
-        LoggerFactory.getLogger(Loggers.class).info("The level of logger {} is {} from now on", name, level);
+        LoggerFactory.getLogger(Loggers.class).info("Set the level of logger {} to {}", name, level);
         return page();
     }
 
-    /** A misspelt name would never log anything, and stay for ever. */
+    /**
+     * Returns whether the logger or a descendant exists. A misspelled name would have no effect, and Logback would keep
+     * it forever.
+     */
     private static boolean isKnown(String name) {
         return !name.isEmpty()
                 && context().getLoggerList().stream()
@@ -75,6 +89,6 @@ final class Loggers {
         if (factory.getClass().getName().equals("ch.qos.logback.classic.LoggerContext")) {
             return (LoggerContext) factory;
         }
-        throw new Errors.Refused(501, "NOT_SUPPORTED", "this process logs with something else than Logback");
+        throw new Errors.Refused(501, "NOT_SUPPORTED", "this process does not use Logback");
     }
 }

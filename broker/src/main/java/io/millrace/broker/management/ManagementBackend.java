@@ -17,13 +17,13 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the routes get at the broker: Akka Management makes them by name, with nothing but the actor system, which carries
- * this.
+ * The routes' access to the broker. Akka Management creates the routes by class name and passes only the actor system,
+ * so the actor system carries this setup.
  */
 public final class ManagementBackend extends Setup {
     private volatile @Nullable Parts parts;
 
-    /** What the routes show. */
+    /** The broker components that the routes use. */
     public record Parts(
             int brokerId,
             Readiness readiness,
@@ -40,7 +40,7 @@ public final class ManagementBackend extends Setup {
             JsonActions actions,
             LiveSettings settings) {}
 
-    /** To be called before Akka Management starts. */
+    /** Provides the components. Must be called before Akka Management starts. */
     public void complete(Parts complete) {
         this.parts = complete;
     }
@@ -48,7 +48,7 @@ public final class ManagementBackend extends Setup {
     Parts parts() {
         Parts complete = parts;
         if (complete == null) {
-            throw new IllegalStateException("HTTP management was started before the broker was put together");
+            throw new IllegalStateException("HTTP management was started before the broker was initialized");
         }
         return complete;
     }

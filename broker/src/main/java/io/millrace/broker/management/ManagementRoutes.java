@@ -27,8 +27,9 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Finds the {@link Endpoint} that was asked for. What there is stands in {@link Probes}, {@link Pages}, {@link Operations} and
- * {@link Changes}. Akka Management makes this class, by the name in {@code reference.conf}.
+ * The router that dispatches HTTP requests to an {@link Endpoint}. The endpoints are defined in {@link Probes},
+ * {@link Pages}, {@link Operations} and {@link Changes}. Akka Management creates this class by its name in
+ * {@code reference.conf}.
  */
 public final class ManagementRoutes extends AllDirectives implements ManagementRouteProvider {
     private static final int BODY_BYTES_MAX = 1 << 20;
@@ -42,7 +43,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         ManagementBackend.Parts parts = system.settings()
                 .setup()
                 .get(ManagementBackend.class)
-                .orElseThrow(() -> new IllegalStateException("the actor system is not a broker's"))
+                .orElseThrow(() -> new IllegalStateException("the actor system does not belong to a broker"))
                 .parts();
         this.endpoints = endpoints(parts);
         this.allowsChanges = parts.settings().get().http().allowsChanges();
@@ -67,7 +68,7 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
             boolean isAkkas =
                     !segments.isEmpty() && Set.of("cluster", "bootstrap").contains(segments.get(0));
             return isAkkas
-                    ? reject() // it answers after us
+                    ? reject() // handled by a later route provider
                     : completeWithFuture(answer(request, segments)
                             .exceptionally(thrown -> Errors.of(FailureException.unwrap(thrown))));
         });
@@ -85,10 +86,10 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
             }
             parameters.ifPresent(found -> others.add(endpoint.method()));
         }
-        // Were a body left unread, the connection would end after the answer, and with it the client's next request.
+        // With an unread body, the connection would close after the response, and the client's next request would fail.
         request.discardEntityBytes(materializer);
         return CompletableFuture.completedFuture(
-                others.isEmpty() ? Errors.of(404, "NOT_FOUND", "there is no such page") : wrongMethod(others));
+                others.isEmpty() ? Errors.of(404, "NOT_FOUND", "no such endpoint") : wrongMethod(others));
     }
 
     private CompletionStage<HttpResponse> answer(Endpoint endpoint, List<String> parameters, HttpRequest request) {
@@ -114,19 +115,20 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
     }
 
     /**
-     * Nobody has to say who he is, here as at the client port, so that a web page must not get its visitor's browser to change
-     * anything: it can send JSON elsewhere only after a question that is not answered here, and a browser says that it is one.
+     * Checks that a request may change the cluster. There is no authentication, here or on the client port, so
+     * cross-site request forgery must be prevented. A browser sends JSON to another site only after a CORS preflight
+     * request, which this server does not grant. Browsers also identify themselves with an Origin header.
      */
     static void checkMayChange(HttpRequest request, boolean allowsChanges) {
         if (!allowsChanges) {
-            throw new Errors.Refused(403, "CHANGES_NOT_ALLOWED", "millrace.http.allow-changes is off on this broker");
+            throw new Errors.Refused(403, "CHANGES_NOT_ALLOWED", "millrace.http.read-only is on for this broker");
         }
         if (request.getHeader("Origin").isPresent()) {
-            throw new Errors.Refused(403, "CHANGES_NOT_ALLOWED", "changes are not taken from web pages");
+            throw new Errors.Refused(403, "CHANGES_NOT_ALLOWED", "changes from web pages are not accepted");
         }
         if (!request.entity().getContentType().mediaType().equals(MediaTypes.APPLICATION_JSON)) {
             throw new Errors.Refused(
-                    415, "UNSUPPORTED_MEDIA_TYPE", "the body is JSON, and says so: Content-Type: application/json");
+                    415, "UNSUPPORTED_MEDIA_TYPE", "the request must have Content-Type: application/json");
         }
     }
 
@@ -138,19 +140,15 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         return Errors.of(
                         405,
                         "METHOD_NOT_ALLOWED",
-                        "this can be asked with "
-                                + String.join(
-                                        ", ",
-                                        right.stream().map(HttpMethod::name).toList())
-                                + " only")
+                        "this endpoint supports only " + String.join(", ", right.stream().map(HttpMethod::name).toList()))
                 .addHeader(Allow.create(allowed.toArray(HttpMethod[]::new)));
     }
 
-    /** Of a body that breaks off, nobody listens to the answer. */
+    /** Returns the error for a body that could not be read. If the connection broke, no client receives it anyway. */
     private static HttpResponse unread(Throwable problem) {
         HttpResponse answer = problem instanceof TimeoutException
-                ? Errors.of(408, "BODY_TOO_SLOW", "a body has to come within " + BODY_MILLIS_MAX + " ms")
-                : Errors.of(413, "BODY_TOO_LARGE", "a body has " + BODY_BYTES_MAX + " bytes at most");
+                ? Errors.of(408, "BODY_TOO_SLOW", "the request body did not arrive within " + BODY_MILLIS_MAX + " ms")
+                : Errors.of(413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + BODY_BYTES_MAX + " bytes");
         return answer.addHeader(Connection.create("close"));
     }
 }

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 
-/** The process itself: what it was told, what it logs, what its threads do; and what all of this is called. */
+/** The endpoints about the process itself: configuration, loggers, threads and the OpenAPI specification. */
 final class Operations {
     private static final ContentType YAML = ContentTypes.parse("application/yaml; charset=utf-8");
     private static final ContentType TEXT = ContentTypes.TEXT_PLAIN_UTF8;

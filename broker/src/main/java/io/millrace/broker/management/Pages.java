@@ -37,9 +37,9 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.IntFunction;
 import java.util.stream.Stream;
 
-/** What can be looked at of the cluster, and the content of each page. */
+/** The read-only endpoints about the cluster, and their response types. */
 final class Pages {
-    /** A broker that is down must not make the page hang. */
+    /** The timeout for querying other brokers, so that one that is down cannot block the response. */
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
 
     private final ManagementBackend.Parts parts;
@@ -72,15 +72,17 @@ final class Pages {
         try {
             return Integer.parseInt(text);
         } catch (NumberFormatException e) {
-            throw new Failure.InvalidRequest("partition", "is a number, not '" + text + "'").asException();
+            throw new Failure.InvalidRequest("partition", "must be a number, not '" + text + "'").asException();
         }
     }
 
     record Brokers(Optional<String> clusterId, int brokerId, OptionalInt controllerId, List<Broker> brokers) {}
 
     /**
-     * @param capacityPercent what it can carry, beside others
-     * @param replicas that it holds, or is to hold
+     * A registered broker.
+     *
+     * @param capacityPercent its capacity relative to other brokers
+     * @param replicas the number of replicas that it holds or is being assigned
      */
     record Broker(
             int id, String client, String http, boolean alive, BrokerState state, long capacityPercent, int replicas) {}
@@ -89,7 +91,7 @@ final class Pages {
 
     record Voter(int brokerId, MetadataQuorum.Role role, boolean alive) {}
 
-    /** This broker's. */
+    /** The disk of this broker. */
     record Disk(DiskSpace space, long freeBytes, long reserveBytes) {}
 
     record Topics(List<Topic> topics) {}
@@ -104,16 +106,18 @@ final class Pages {
             List<String> warnings) {}
 
     /**
-     * What a topic takes on disks.
+     * The disk usage of a topic.
      *
-     * @param bytes of the logs of all its replicas that have answered
-     * @param silentReplicas those that have not
+     * @param bytes the total log size of all replicas that responded
+     * @param unresponsiveReplicas the number of replicas that did not respond
      */
-    record TopicDisk(String topic, long bytes, SortedMap<Integer, Long> bytesByBroker, int silentReplicas) {}
+    record TopicDisk(String topic, long bytes, SortedMap<Integer, Long> bytesByBroker, int unresponsiveReplicas) {}
 
     /**
-     * @param target the brokers that shall hold it; empty if those that do
-     * @param leader as this broker knows it
+     * A partition of a topic.
+     *
+     * @param target the target replicas of a reassignment in progress, if any
+     * @param leader the leader as known to this broker
      */
     record Partition(
             int partition,
@@ -123,9 +127,11 @@ final class Pages {
             long leaderTerm) {}
 
     /**
-     * @param leader where the other fields are from; empty if no leader answered, and then they are those of the replica with
-     *     the highest commit index, or absent
-     * @param replicas how each replica sees it, by broker; null for one that does not answer
+     * The status of a partition.
+     *
+     * @param leader the source of the other fields; if no leader responded, this is empty, and they come from the
+     *     replica with the highest commit index, if any
+     * @param replicas each replica's own status, by broker; null for a replica that did not respond
      */
     record PartitionPage(
             String topic,
@@ -143,7 +149,7 @@ final class Pages {
             List<PartitionStatus.Peer> peers,
             SortedMap<Integer, Optional<PartitionStatus>> replicas) {}
 
-    /** How many requests and records a proposal of this replica has on average, since it was started. */
+    /** The average number of requests and records per proposal since the replica started. */
     record Batching(long proposals, double requestsPerProposal, double recordsPerProposal) {
         static Optional<Batching> of(ProposalCounters proposed) {
             double proposals = proposed.proposals();
@@ -156,7 +162,11 @@ final class Pages {
 
     record GroupList(List<GroupSummary> groups) {}
 
-    /** @param coordinatorPartition of {@code __groups} */
+    /**
+     * A consumer group in the list.
+     *
+     * @param coordinatorPartition the group's partition of {@code __groups}
+     */
     record GroupSummary(String group, GroupReply.State state, int members, int coordinatorPartition) {}
 
     record GroupPage(
@@ -171,12 +181,16 @@ final class Pages {
     record GroupMember(
             String memberId,
             long epoch,
-            Membership membership,
+            Membership subscription,
             List<String> assignment,
             List<String> revoking,
-            boolean away) {}
+            boolean temporarilyLeft) {}
 
-    /** @param lag in records; empty if nothing is committed, or the partition's leader did not answer */
+    /**
+     * A partition that a group consumes.
+     *
+     * @param lag the lag in records; empty if no offset is committed or the partition's leader did not respond
+     */
     record GroupPartition(
             String topic,
             int partition,
@@ -187,11 +201,19 @@ final class Pages {
             Optional<Long> latestOffset,
             Optional<Long> lag) {}
 
-    /** @param underWay as this broker knows it, as the epoch and where the controller runs */
+    /**
+     * The status of the controller. The epoch, the broker id and the reassignments come from this broker's metadata.
+     *
+     * @param inProgress the reassignments in progress
+     */
     record ControllerPage(
-            long epoch, OptionalInt brokerId, MovesUnderWay underWay, ControllerReply.Description controller) {}
+            long epoch, OptionalInt brokerId, MovesUnderWay inProgress, ControllerReply.Description controller) {}
 
-    /** @param moves the first {@link #MOVES_MAX} */
+    /**
+     * The reassignments in progress.
+     *
+     * @param moves the first {@link #MOVES_MAX} of them
+     */
     record MovesUnderWay(int count, List<MoveUnderWay> moves) {
         static final int MOVES_MAX = 100;
 
@@ -201,9 +223,11 @@ final class Pages {
     }
 
     /**
-     * @param leader where the other fields are from; empty if no leader answered, and then they are those of the replica with
-     *     the highest commit index, or absent
-     * @param replicas how each broker's replica sees it; null for one that does not answer
+     * The status of the metadata Raft group.
+     *
+     * @param leader the source of the other fields; if no leader responded, this is empty, and they come from the
+     *     replica with the highest commit index, if any
+     * @param replicas each replica's own status, by broker; null for a replica that did not respond
      */
     record MetadataPage(
             OptionalInt leader,
@@ -318,7 +342,10 @@ final class Pages {
                         description));
     }
 
-    /** Asks no group to agree on anything: it is there for when the metadata's cannot. */
+    /**
+     * Returns the status of the metadata group. This needs no consensus, so it also works when that group has no
+     * quorum.
+     */
     CompletionStage<MetadataPage> metadataGroup() {
         return ask(metadata().brokers().keySet(), MetadataReplica::idOn).thenApply(replicas -> {
             Optional<PartitionStatus> leader = leaderOf(replicas);
@@ -345,7 +372,7 @@ final class Pages {
                 .thenApply(replicas -> page(topic, number, replicas));
     }
 
-    /** Those that hold a partition, and those that shall. */
+    /** Returns the brokers of the current and the target replicas. */
     private static List<Integer> holders(TopicMetadata topic, int number) {
         return Stream.concat(topic.replicas(number).stream(), topic.wanted(number).stream())
                 .distinct()
@@ -380,7 +407,7 @@ final class Pages {
         });
     }
 
-    /** Two may believe that they lead: the later term is right. */
+    /** Returns the leader. If two replicas claim to lead, the one with the higher term wins. */
     private static Optional<PartitionStatus> leaderOf(SortedMap<Integer, Optional<PartitionStatus>> replicas) {
         return replicas.values().stream()
                 .flatMap(Optional::stream)
@@ -388,7 +415,7 @@ final class Pages {
                 .max(Comparator.comparingLong(PartitionStatus::term));
     }
 
-    /** Whom to believe while nobody leads. */
+    /** Returns the replica with the highest commit index, which is the best source while there is no leader. */
     private static Optional<PartitionStatus> farthest(SortedMap<Integer, Optional<PartitionStatus>> replicas) {
         return replicas.values().stream()
                 .flatMap(Optional::stream)

@@ -9,7 +9,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** For orchestrators and monitors: what they ask again and again, and look at the status code of. */
+/** The endpoints that orchestrators and monitoring systems poll, and whose status code they evaluate. */
 final class Probes {
     private static final ContentType PROMETHEUS = ContentTypes.parse("text/plain; version=0.0.4; charset=utf-8");
 

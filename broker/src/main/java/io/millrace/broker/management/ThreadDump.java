@@ -8,11 +8,11 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.Comparator;
 
-/** All threads with their stacks and locks, much as {@code jstack} has it. */
+/** A dump of all threads with their stacks and locks, similar to that of {@code jstack}. */
 final class ThreadDump {
     private ThreadDump() {}
 
-    /** Holds the whole process for a moment. */
+    /** Takes a dump, which briefly pauses the whole process. */
     static String take() {
         ThreadInfo[] threads = ManagementFactory.getThreadMXBean().dumpAllThreads(true, true);
         Arrays.sort(threads, Comparator.comparing(ThreadInfo::getThreadName));
@@ -43,12 +43,12 @@ final class ThreadDump {
             text.append("    at ").append(stack[depth]).append("\n");
             for (MonitorInfo monitor : thread.getLockedMonitors()) {
                 if (monitor.getLockedStackDepth() == depth) {
-                    text.append("    - has locked ").append(monitor).append("\n");
+                    text.append("    - locked ").append(monitor).append("\n");
                 }
             }
         }
         for (LockInfo lock : thread.getLockedSynchronizers()) {
-            text.append("    - has locked ").append(lock).append("\n");
+            text.append("    - locked ").append(lock).append("\n");
         }
     }
 }

@@ -14,7 +14,10 @@ import akka.management.javadsl.ManagementRouteProviderSettings;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import java.util.function.Function;
 
-/** The HTTP routes of {@link BootstrapService}. Akka Management creates this class by its name in {@code reference.conf}. */
+/**
+ * The HTTP routes of {@link BootstrapService}. Akka Management creates this class by its name in
+ * {@code reference.conf}.
+ */
 public final class BootstrapRoutes extends AllDirectives implements ManagementRouteProvider {
     private static final int REQUEST_BYTES_MAX = 4_096;
 

@@ -24,7 +24,7 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * The server side of the bootstrap protocol, which brokers speak over HTTP to find each other. Thread-safe.
+ * The server side of the bootstrap protocol, which brokers use over HTTP to find each other. Thread-safe.
  *
  * <p>It is an actor system {@link Setup} so that {@link BootstrapRoutes}, which Akka Management creates, can find it.
  */

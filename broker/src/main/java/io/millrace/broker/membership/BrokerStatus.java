@@ -10,9 +10,9 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * What a broker reports about itself to peers that look for a cluster.
+ * The status that a broker reports to peers that are looking for a cluster.
  *
- * @param nodeId unique to this run of the broker; identifies a broker that is reachable under several addresses
+ * @param nodeId unique to this incarnation of the broker; identifies a broker that is reachable under several addresses
  * @param http its advertised HTTP address
  * @param configuredVoters its setting {@code cluster.metadata-voters}
  * @param cluster the cluster that its data directory belongs to; empty for a new directory
@@ -30,7 +30,7 @@ record BrokerStatus(
     /**
      * A member of an Akka cluster.
      *
-     * @param address of its cluster port
+     * @param address the address of its cluster port
      * @param available whether it is up and reachable
      */
     record Node(int brokerId, Endpoint address, boolean available) {}
@@ -44,7 +44,7 @@ record BrokerStatus(
         return cluster.map(record -> record.identity().clusterId());
     }
 
-    /** The ids of the available members; empty unless this broker is one of them. */
+    /** Returns the ids of the available members, or an empty set if this broker is not one of them. */
     Set<Integer> availableBrokers() {
         Set<Integer> ids = members.stream()
                 .filter(Node::available)

@@ -80,9 +80,10 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
     private String loggedReason = "";
 
     /**
-     * Spawn this when the HTTP port is open.
+     * Creates the behavior. Spawn it once the HTTP port is open.
      *
-     * @param onRefusal receives an {@link InvalidSettingsException} or a {@link RefusedException} if the broker must exit
+     * @param onRefusal receives an {@link InvalidSettingsException} or a {@link RefusedException} if the broker must
+     *     exit
      */
     public static Behavior<Command> create(BootstrapService service, Consumer<RuntimeException> onRefusal) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
@@ -125,7 +126,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         return seeds;
     }
 
-    /** Every address to probe, with the broker that is registered there. */
+    /** Returns every address to probe, with the broker that is registered there. */
     private Map<Endpoint, OptionalInt> contacts() {
         Map<Endpoint, OptionalInt> contacts = new HashMap<>();
         seeds().forEach(seed -> contacts.put(seed, OptionalInt.empty()));
@@ -334,7 +335,7 @@ public final class ClusterFormation extends AbstractBehavior<ClusterFormation.Co
         return Duration.ofNanos(System.nanoTime() - searchStartNanos);
     }
 
-    /** The items that pass a test, which runs for all of them in parallel. */
+    /** Returns the items that pass a test, which runs for all of them in parallel. */
     private static <T> CompletableFuture<List<T>> filter(List<T> items, Function<T, CompletableFuture<Boolean>> test) {
         Map<T, CompletableFuture<Boolean>> results = new HashMap<>();
         items.forEach(item -> results.computeIfAbsent(item, test));

@@ -63,7 +63,10 @@ public final class CrashDetector {
         }));
     }
 
-    /** Members are equal by their unique address, so a restarted broker is not mistaken for its earlier run. */
+    /**
+     * Returns whether the member is still unreachable and not down. Members are compared by unique address, so a
+     * restarted broker is not mistaken for its previous incarnation.
+     */
     private static boolean isSuspect(Cluster cluster, Member member) {
         return cluster.state().getUnreachable().stream()
                 .anyMatch(current -> current.equals(member) && !current.status().equals(MemberStatus.down()));

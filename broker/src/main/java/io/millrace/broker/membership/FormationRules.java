@@ -17,17 +17,18 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The next step of a broker that has not joined an Akka cluster, given what its peers report (decision 036). Pure.
+ * The rules that choose the next step of a broker that has not joined an Akka cluster, based on what its peers report
+ * (decision 036). The class is pure.
  *
  * <pre>
- *   data directory   peers                                     step
- *   new              one belongs to a cluster                  adopt that cluster's identity
- *   new              all are new, and a quorum responds        bootstrap a new cluster
- *   bound            one of the same cluster has joined        join it
- *   bound            none has joined, and a quorum responds    form the Akka cluster again
+ *  data directory   peers                                     step
+ *  new              one belongs to a cluster                  adopt that cluster's identity
+ *  new              all are new, and a quorum responds        bootstrap a new cluster
+ *  bound            one of the same cluster has joined        join it
+ *  bound            none has joined, and a quorum responds    form the Akka cluster again
  * </pre>
  *
- * <p>So a broker has its cluster id on disk before it joins, and it joins only brokers with the same id. The
+ * <p>A broker therefore has its cluster id on disk before it joins, and it joins only brokers with the same id. The
  * configuration selects the voters only for a bootstrap.
  */
 final class FormationRules {
@@ -36,10 +37,14 @@ final class FormationRules {
 
     sealed interface Step {}
 
-    /** @param reason for the log; empty if the wait is a normal part of a start */
+    /**
+     * Wait and probe again.
+     *
+     * @param reason the message to log; empty if the wait is a normal part of a start
+     */
     record Wait(String reason) implements Step {}
 
-    /** The configuration contradicts the cluster, and the broker must exit. */
+    /** The configuration conflicts with the cluster, and the broker must exit. */
     record Refuse(String reason) implements Step {}
 
     record Adopt(ClusterRecord cluster) implements Step {}
@@ -57,8 +62,11 @@ final class FormationRules {
     private final List<BrokerStatus> peers;
 
     /**
+     * Creates the rules for one round of probes.
+     *
      * @param hasSeeds whether the configuration names seeds, by a list or by a DNS name
-     * @param seeds the contacts of which a bootstrap needs a majority: the listed seeds and the peers looking for this broker
+     * @param seeds the contacts of which a bootstrap needs a majority: the listed seeds and the peers looking for this
+     *     broker
      * @param contacts all addresses that are probed, including the seeds
      * @param responses the latest status from each contact that responds
      */
@@ -80,6 +88,8 @@ final class FormationRules {
     }
 
     /**
+     * Returns the next step.
+     *
      * @param searched how long the broker has probed these contacts
      * @param bootstrapDelay how long a new broker looks for an existing cluster before it may bootstrap one
      */
@@ -126,8 +136,7 @@ final class FormationRules {
                 return refuse("the seeds belong to different clusters: " + describeWithCluster(first) + ", "
                         + describeWithCluster(peer) + "; list the brokers of one cluster in millrace.cluster.seeds");
             } else if (peer.brokerId() == self.brokerId()) {
-                return refuse("broker id " + self.brokerId() + " is used by another broker, at " + peer.http()
-                        + "; set millrace.broker-id to a number of its own");
+                return refuse("broker id " + self.brokerId() + " is used by another broker, at " + peer.http() + "; set millrace.broker-id to a unique number");
             }
         }
         ClusterRecord cluster = newest(bound);
@@ -138,7 +147,7 @@ final class FormationRules {
                                     + " cluster, but its data directory is empty. Restore the directory, or correct millrace.data-dir"));
         }
         if (!hasSeeds) {
-            // Joining would replace the registered directory for good, although only the configuration file may be
+            // Joining would permanently replace the registered directory, although only the configuration file may be
             // missing.
             return refuse("cluster " + cluster.identity().clusterId() + " has broker " + self.brokerId()
                     + " registered at this address, but millrace.data-dir is empty and millrace.cluster.seeds is not set. If the configuration file is missing, start the broker with it. If the data is lost, set millrace.cluster.seeds to "
@@ -173,19 +182,19 @@ final class FormationRules {
                         + "; correct millrace.cluster.seeds or millrace.data-dir"));
     }
 
-    /** The peers that could form a cluster with this broker. */
+    /** Returns the peers that could form a cluster with this broker. */
     List<BrokerStatus> eligiblePeers() {
         return peers.stream()
                 .filter(peer -> isCompatible(peer) && peer.members().isEmpty())
                 .toList();
     }
 
-    /** Whether this broker may form a cluster with the support of these peers. */
+    /** Returns whether this broker may form a cluster with the support of these peers. */
     boolean isSupportedBy(List<BrokerStatus> supporters) {
         return hasQuorum(withSelf(supporters));
     }
 
-    /** The record of a new cluster that this broker bootstraps with these supporters. */
+    /** Returns the record of a new cluster that this broker bootstraps with these supporters. */
     ClusterRecord newCluster(String clusterId, List<BrokerStatus> supporters) {
         Set<Integer> voters = self.configuredVoters();
         Map<Integer, String> founders = new TreeMap<>();

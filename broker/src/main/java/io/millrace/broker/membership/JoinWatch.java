@@ -10,11 +10,11 @@ import java.time.Duration;
 import java.util.function.Supplier;
 
 /**
- * Sees to it that a broker which was let into the cluster becomes a full member, or begins anew. The member that lets it in may die before the others
- * hear of it: then they ignore the newcomer, which would wait for ever to be told that it is up.
+ * A watchdog that restarts the broker if it was admitted to the cluster but never becomes Up. The member that admitted
+ * it may crash before it has gossiped the join. The other members then ignore the new broker, which would wait forever.
  */
 public final class JoinWatch {
-    /** An unreachable member may have to be removed first, which the split brain resolver does after 35 s. */
+    /** Long enough for an unreachable member to be removed first, which the split brain resolver does after 35 s. */
     static final Duration PATIENCE = Duration.ofSeconds(90);
 
     enum Look {
@@ -23,7 +23,10 @@ public final class JoinWatch {
 
     private JoinWatch() {}
 
-    /** Ends the actor system as if it had found no cluster; {@code Main} starts it again. */
+    /**
+     * Creates a watchdog that terminates the actor system as if the join had failed. {@code Main} then restarts the
+     * broker.
+     */
     public static Behavior<?> of(ActorSystem<?> system) {
         return create(() -> Cluster.get(system).selfMember().status(), () -> CoordinatedShutdown.get(system)
                 .runAll(CoordinatedShutdown.clusterJoinUnsuccessfulReason()));
@@ -36,7 +39,11 @@ public final class JoinWatch {
         }));
     }
 
-    /** @param looks since it was let in */
+    /**
+     * Waits for the broker to become Up.
+     *
+     * @param checks the number of checks since it was admitted
+     */
     private static Behavior<Look> waiting(Supplier<MemberStatus> status, Runnable beginAnew, int looks) {
         return Behaviors.receive(Look.class)
                 .onMessageEquals(Look.NOW, () -> {

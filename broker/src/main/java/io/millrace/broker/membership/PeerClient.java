@@ -47,18 +47,18 @@ final class PeerClient {
         this.outboundHost = outboundHost;
     }
 
-    /** Empty if no Millrace broker responds at that HTTP address. */
+    /** Returns the peer's status, or empty if no Millrace broker responds at that HTTP address. */
     CompletableFuture<Optional<BrokerStatus>> status(Endpoint peer, BootstrapService.StatusRequest request) {
         return CompletableFuture.supplyAsync(() -> post(peer, "status", request, BrokerStatus.class), blocking);
     }
 
-    /** Whether the peer grants its support. */
+    /** Returns whether the peer grants its support. */
     CompletableFuture<Boolean> support(Endpoint peer, BootstrapService.SupportRequest request) {
         return CompletableFuture.supplyAsync(
                 () -> post(peer, "support", request, Boolean.class).orElse(false), blocking);
     }
 
-    /** Whether a cluster port accepts connections from this broker. */
+    /** Returns whether a cluster port accepts connections from this broker. */
     CompletableFuture<Boolean> canConnect(Endpoint port) {
         return CompletableFuture.supplyAsync(
                 () -> {
@@ -73,8 +73,9 @@ final class PeerClient {
     }
 
     /**
-     * Whether no process listens on a cluster port: the host refuses the connection, or a proxy closes it at once. The
-     * kernel accepts connections for a slow or paused process, and an unreachable host does not respond at all.
+     * Returns whether no process listens on a cluster port, that is, the host refuses the connection or a proxy closes
+     * it at once. The kernel still accepts connections for a slow or paused process, and an unreachable host does not
+     * respond at all.
      */
     CompletableFuture<Boolean> isClosed(Endpoint port) {
         return CompletableFuture.supplyAsync(

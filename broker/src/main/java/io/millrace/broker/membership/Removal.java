@@ -6,18 +6,23 @@ import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Down;
 import java.util.Optional;
 
-/** The others, a majority, could not reach this broker: it is no member any more, and stops to start again. */
+/**
+ * The removal of this broker from the cluster because a majority could not reach it. A removed broker stops and
+ * restarts.
+ */
 public final class Removal {
     private Removal() {}
 
-    /** Whether that is why it stops. Nothing that it still has under way can succeed then. */
+    /**
+     * Returns whether the broker is stopping because it was removed. None of its requests in flight can succeed then.
+     */
     public static boolean stops(ActorSystem<?> system) {
         return CoordinatedShutdown.get(system)
                 .getShutdownReason()
                 .equals(Optional.of(CoordinatedShutdown.clusterDowningReason()));
     }
 
-    /** Has this broker do what it does when it hears that it was removed: stop, and start again ({@code Main} does that). */
+    /** Downs this broker, which then stops as if it had been removed. {@code Main} restarts it. */
     static void accept(ActorSystem<?> system) {
         Cluster cluster = Cluster.get(system);
         cluster.manager().tell(Down.apply(cluster.selfMember().address()));

@@ -23,24 +23,29 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Opens this broker's {@link PeerLinks}, and keeps them to the members of the cluster. Which port a member has for them, the others know from a role
- * of it, {@code replication-<port>}: so they know it as soon as the member itself.
+ * The setup of this broker's {@link PeerLinks}, which it keeps in line with the cluster's members. Each member
+ * publishes its replication port as the role {@code replication-<port>}, so the others learn the port together with the
+ * membership.
  */
 public final class ReplicationLinks {
     private static final String ROLE_PREFIX = "replication-";
     private static final String ROLES = "akka.cluster.roles";
     private static final String OUTBOUND_HOST = "akka.remote.artery.advanced.tcp.outbound-client-hostname";
-    /** Of one other broker: then it is either away or hopelessly behind, and Raft sends again. */
+    /** The send queue limit per peer. Beyond it the peer is down or far behind, and Raft will resend. */
     private static final long QUEUE_BYTES_MAX = 64L << 20;
     /**
-     * An entry goes in one piece. Normally it is as large as a request at most; but where records are left out that were there
-     * before, the others may become as large as they are when decompressed.
+     * The frame size limit. An entry is sent in one frame, and is normally no larger than a request. After
+     * deduplication, however, the remaining records may grow to their decompressed size.
      */
     private static final int FRAME_BYTES_MAX = 80 << 20;
 
     private ReplicationLinks() {}
 
-    /** @throws RefusedException if the port cannot be had */
+    /**
+     * Binds the replication port.
+     *
+     * @throws RefusedException if the port is unavailable
+     */
     public static PeerLinks open(
             BrokerSettings settings, Supplier<String> clusterId, Predicate<SocketChannel> admission) {
         BrokerSettings.Cluster cluster = settings.cluster();
@@ -56,7 +61,7 @@ public final class ReplicationLinks {
                     QUEUE_BYTES_MAX,
                     admission));
             if (cluster.bindReplicationPort() == 0 && settings.needsPort(links.port())) {
-                try (links) { // which keeps the port until there is another
+                try (links) { // hold this port until another one is bound
                     return open(settings, clusterId, admission);
                 }
             }
@@ -67,7 +72,7 @@ public final class ReplicationLinks {
         }
     }
 
-    /** What the actor system is to be started with, so that others find the port. */
+    /** Returns the actor system's configuration with the role that publishes the replication port. */
     public static Config withRole(BrokerSettings settings, PeerLinks links) {
         int port = settings.cluster().replicationPort();
         List<String> roles = new ArrayList<>(settings.akka().getStringList(ROLES));
@@ -75,7 +80,7 @@ public final class ReplicationLinks {
         return ConfigFactory.parseMap(Map.of(ROLES, roles)).withFallback(settings.akka());
     }
 
-    /** Keeps links to all members that are up, from the first to the last. */
+    /** Returns an actor that connects to each member when it is Up, and disconnects when it is removed. */
     public static Behavior<ClusterEvent.ClusterDomainEvent> keeper(PeerLinks links) {
         return Behaviors.setup(context -> {
             Cluster cluster = Cluster.get(context.getSystem());
@@ -101,7 +106,7 @@ public final class ReplicationLinks {
         });
     }
 
-    /** Empty for a broker of a version that has no such links. */
+    /** Returns a member's replication port, or empty if its version has none. */
     private static OptionalInt portOf(Member member) {
         return member.getRoles().stream()
                 .filter(role -> role.matches(ROLE_PREFIX + "[0-9]{1,5}"))

@@ -22,16 +22,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees to it that what runs once in a cluster does run, if this broker is the one to have it.
+ * A watchdog that checks that the cluster singletons are running when this broker should host them.
  *
- * <p>The oldest member has it, and Akka has it hand over to whoever asks. A broker that stood still while the others removed it does not know that it
- * is no member any more: it asks when it goes on, and nobody in the cluster has it then. So the oldest begins anew, and the next one
- * takes its place. See decision 036.
+ * <p>The oldest member hosts the singletons, and Akka hands them over to any node that requests it. A broker that was
+ * removed while it was paused does not know that. When it resumes, it requests the handover, and no member of the
+ * cluster hosts the singletons any more. The oldest member then restarts, so that the next oldest takes over. See
+ * decision 036.
  */
 public final class SingletonWatch {
     static final Duration LOOKS_EVERY = Duration.ofSeconds(3);
 
-    /** In a row. To take over from a member that was lost takes some 5 s less. */
+    /**
+     * The number of consecutive failed checks before a restart. A normal takeover from a lost member is about 5 s
+     * shorter.
+     */
     static final int MISSED_MAX = 5;
 
     private static final Duration ANSWERED_WITHIN = Duration.ofSeconds(1);
@@ -47,14 +51,21 @@ public final class SingletonWatch {
 
     private SingletonWatch() {}
 
-    /** @param paths of the singleton actors */
+    /**
+     * Creates the watchdog.
+     *
+     * @param paths the paths of the singleton actors
+     */
     public static Behavior<?> of(ActorSystem<?> system, List<String> paths) {
         Cluster cluster = Cluster.get(system);
         return create(
                 () -> isOldest(cluster) ? paths : List.of(), path -> runs(system, path), () -> Removal.accept(system));
     }
 
-    /** A busy broker may not say so in time; it says at once that there is none. */
+    /**
+     * Returns whether an actor runs at the path. A timeout counts as running: a busy actor may respond late, but a
+     * missing one is reported immediately.
+     */
     static CompletionStage<Boolean> runs(ActorSystem<?> system, String path) {
         return Patterns.ask(system.classicSystem().actorSelection(path), new Identify(path), ANSWERED_WITHIN)
                 .handle((answer, late) -> !(answer instanceof ActorIdentity identity)
@@ -71,8 +82,10 @@ public final class SingletonWatch {
     }
 
     /**
-     * @param expected the paths of what this broker is to have now
-     * @param runs whether an actor runs there
+     * Creates the behavior.
+     *
+     * @param expected supplies the paths of the singletons that this broker should host now
+     * @param isRunning tests whether an actor runs at a path
      */
     static Behavior<Command> create(
             Supplier<List<String>> expected, Function<String, CompletionStage<Boolean>> runs, Runnable beginAnew) {
@@ -82,7 +95,11 @@ public final class SingletonWatch {
         }));
     }
 
-    /** @param missed how often in a row something did not run */
+    /**
+     * Runs the periodic checks.
+     *
+     * @param missed the number of consecutive checks in which a singleton was missing
+     */
     private static Behavior<Command> watching(
             ActorContext<Command> context,
             Supplier<List<String>> expected,
@@ -100,8 +117,7 @@ public final class SingletonWatch {
                         return watching(context, expected, runs, beginAnew, found.all() ? 0 : missed + 1);
                     }
                     LOG.warn(
-                            "What runs once in the cluster does not run here any more, though this broker is its oldest"
-                                    + " member: beginning anew");
+                            "A cluster singleton is not running, although this broker is the oldest member; restarting");
                     beginAnew.run();
                     return Behaviors.stopped();
                 })

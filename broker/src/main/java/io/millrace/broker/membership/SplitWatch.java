@@ -28,9 +28,9 @@ import java.util.function.Supplier;
 /**
  * The actor that probes the registered brokers to which this broker has no connection (decision 036).
  *
- * <p>Brokers of one cluster can end up in two Akka clusters, for example when one was paused while the others restarted.
- * Akka never merges them, so the brokers of the smaller one restart and join the larger one. The probe also keeps a
- * broker with an empty data directory from bootstrapping; see {@link BootstrapService#noteRequest}.
+ * <p>Brokers of one cluster can end up in two Akka clusters, for example when one was paused while the others
+ * restarted. Akka never merges them, so the brokers of the smaller one restart and join the larger one. The probe also
+ * keeps a broker with an empty data directory from bootstrapping; see {@link BootstrapService#noteRequest}.
  */
 public final class SplitWatch extends AbstractBehavior<SplitWatch.Command> {
     static final Duration PROBE_INTERVAL = Duration.ofMillis(500);
@@ -73,8 +73,10 @@ public final class SplitWatch extends AbstractBehavior<SplitWatch.Command> {
     }
 
     /**
-     * @param connected whether the replication connection to a broker is open; it closes seconds before the failure
-     *     detector notices that a process has exited
+     * Creates the behavior.
+     *
+     * @param connected tests whether the replication connection to a broker is open; it closes seconds before the
+     *     failure detector notices that a process has exited
      * @param rejoin leaves this Akka cluster and restarts the broker
      */
     static Behavior<Command> create(
@@ -166,7 +168,10 @@ public final class SplitWatch extends AbstractBehavior<SplitWatch.Command> {
         }
     }
 
-    /** Whether this side must join the other. Exactly one of two sides must. A broker on both sides counts there. */
+    /**
+     * Returns whether this side must join the other. This is true for exactly one of two sides. A broker that is on
+     * both sides counts for the other one.
+     */
     static boolean isGreater(Set<Integer> there, Set<Integer> here) {
         Set<Integer> onlyHere = new TreeSet<>(here);
         onlyHere.removeAll(there);

@@ -30,9 +30,9 @@ import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
-/** What the broker knows anyway, looked up when somebody asks. */
+/** Gauges for state that the broker already has. They are read on each scrape. */
 public final class BrokerGauges {
-    /** Where to look. All of it may be asked from any thread. */
+    /** The sources of the gauges. All of them must be thread-safe. */
     public record Sources(
             int brokerId,
             String version,
@@ -62,49 +62,49 @@ public final class BrokerGauges {
         this.topics = topics;
         this.sources = sources;
         this.logBytes = MultiGauge.builder("millrace.log.bytes")
-                .description("Bytes of the logs of replicas here, without indexes and what is preallocated.")
+                .description("Size of the logs on this broker in bytes, excluding indexes and preallocated space.")
                 .register(registry);
         this.groupLags = new GroupLagMeters(registry, topics.topicsMax());
-        gauge("millrace.build", "Always 1; the labels tell what runs.", Tags.of("version", sources.version()), () -> 1);
+        gauge("millrace.build", "Always 1. The label gives the broker's version.", Tags.of("version", sources.version()), () -> 1);
         gauge(
                 "millrace.ready",
-                "1 if this broker serves clients, otherwise 0.",
+                "1 if this broker is ready to serve clients, otherwise 0.",
                 () -> sources.readiness().isReady() ? 1 : 0);
         gauge(
                 "millrace.pending.requests",
-                "Requests that this broker has taken and not answered.",
+                "Requests that this broker has accepted but not yet responded to.",
                 sources.gateway()::pendingRequests);
-        gauge("millrace.pending.bytes", "Bytes of records in these requests.", sources.gateway()::pendingBytes);
+        gauge("millrace.pending.bytes", "Bytes of records in requests that this broker has accepted but not yet responded to.", sources.gateway()::pendingBytes);
         gauge(
-                "millrace.answers.bytes",
-                "Bytes of answers to fetches, from before their records are read until clients have taken them.",
+                "millrace.response.buffer.bytes",
+                "Memory reserved for responses that are being built or have not been sent yet, in bytes.",
                 () -> sources.answerBytes().getAsLong());
         gauge(
                 "millrace.log.cache.bytes",
-                "Bytes of recent entries that replicas here keep in memory, for followers and for consumers at the end of the log.",
+                "Bytes of recent log entries cached in memory for followers and for consumers at the end " + "of the log.",
                 () -> sources.cacheBytes().getAsLong());
         cluster();
         disk();
         health();
         gauge(
-                "millrace.client.links",
-                "Connections of clients that produce or fetch without HTTP/2.",
+                "millrace.client.connections",
+                "Open client connections that use the native protocol.",
                 () -> sources.clientLinks().getAsInt());
         gauge(
-                "millrace.replication.links",
-                "Brokers to which this one has a connection for what is replicated; to others that goes through Akka, and takes longer.",
+                "millrace.peer.connections",
+                "Brokers to which this broker has a direct replication connection. Replication to the " + "others uses Akka remoting, which is slower.",
                 sources.links()::count);
-        FunctionCounter.builder("millrace.replication.lost", sources.links(), PeerLinks::framesLost)
+        FunctionCounter.builder("millrace.raft.messages.dropped", sources.links(), PeerLinks::framesLost)
                 .description(
-                        "Messages between replicas that were dropped, because too much waited for their broker; Raft sends again what matters.")
+                        "Raft messages dropped because the send queue for a broker was full. Raft retransmits " + "what is needed.")
                 .register(registry);
     }
 
     private void cluster() {
-        gauge("millrace.brokers.up", "Registered brokers that this one can reach, itself included.", this::brokersUp);
+        gauge("millrace.brokers.up", "Registered brokers that this broker can reach, including itself.", this::brokersUp);
         gauge(
                 "millrace.brokers.registered",
-                "Brokers that belong to the cluster.",
+                "Brokers registered in the cluster.",
                 () -> sources.metadata().current().brokers().size());
         gauge(
                 "millrace.metadata.voters",
@@ -119,17 +119,17 @@ public final class BrokerGauges {
         });
         gauge(
                 "millrace.controller.active",
-                "1 if the controller of the cluster runs here, as far as this broker knows, otherwise 0.",
+                "1 if this broker is the controller according to its own metadata, otherwise 0.",
                 () -> sources.metadata().current().controllerId().equals(OptionalInt.of(sources.brokerId())) ? 1 : 0);
         gauge(
                 "millrace.topics",
-                "Topics of the cluster, its own ones included.",
+                "Topics in the cluster, including internal topics.",
                 () -> sources.metadata().current().topics().size());
-        gauge("millrace.leaders", "Partitions that are led here and take requests.", () -> sources.leaders()
+        gauge("millrace.leaders", "Partitions that this broker leads and that accept requests.", () -> sources.leaders()
                 .ledBy(sources.brokerId()));
         gauge(
                 "millrace.replicas",
-                "Replicas here whose logs are open, that of the metadata included.",
+                "Replicas on this broker with an open log, including the metadata replica.",
                 () -> sources.logs().count());
     }
 
@@ -137,7 +137,7 @@ public final class BrokerGauges {
         for (Problem problem : Problem.values()) {
             gauge(
                     "millrace.problems",
-                    "How many partitions, replicas or brokers have the problem, as /api/v1/health names it; looked at every 5 seconds.",
+                    "Partitions, replicas or brokers affected by each problem of /api/v1/health. Updated " + "every 5 seconds.",
                     Tags.of(
                             "problem",
                             problem.name(),
@@ -150,24 +150,24 @@ public final class BrokerGauges {
         }
         figure(
                 "millrace.partitions.under.replicated",
-                "Partitions led here that have a replica which cannot be reached, or lacks what was committed seconds ago; and those without leader, each counted by one broker.",
+                "Partitions led by this broker with a replica that is unreachable or seconds behind, plus " + "partitions without a leader, each counted by one broker.",
                 Figures::underReplicated);
         figure(
-                "millrace.partitions.without.leader",
-                "Partitions of the cluster that have no leader, as far as this broker knows.",
-                Figures::withoutLeader);
+                "millrace.partitions.offline",
+                "Partitions in the cluster that have no leader, as known to this broker.",
+                Figures::offlinePartitions);
         figure(
                 "millrace.replication.lag.entries.max",
-                "How many log entries the follower that is furthest behind lacks, of all partitions led here.",
+                "The largest follower lag, in log entries, among the partitions that this broker leads.",
                 Figures::lagEntriesMax);
         figure(
                 "millrace.uncommitted.entries.max",
-                "Of the partitions led here, the most log entries that one has and that are not committed.",
+                "The largest number of uncommitted log entries in any partition that this broker leads.",
                 Figures::uncommittedEntriesMax);
     }
 
     private void figure(String name, String description, Function<Figures, Number> figure) {
-        gauge(name, description, () -> figure.apply(sources.health().last().figures()));
+        gauge(name, description, () -> figure.apply(sources.health().last().statistics()));
     }
 
     private long brokersUp() {
@@ -179,21 +179,20 @@ public final class BrokerGauges {
     private void disk() {
         gauge(
                 "millrace.disk.free.bytes",
-                "Bytes free for this process on the disk of the data directory.",
+                "Space available to the broker on the disk of the data directory, in bytes.",
                 () -> sources.disk().state().freeBytes());
-        gauge("millrace.disk.reserve.bytes", "The setting millrace.disk-reserve.", () -> sources.diskReserve()
+        gauge("millrace.disk.reserve.bytes", "The setting millrace.disk-reserve, in bytes.", () -> sources.diskReserve()
                 .bytes());
         for (DiskSpace space : DiskSpace.values()) {
             gauge(
                     "millrace.disk.space",
-                    "1 for the state that the disk is in, 0 for the others: AMPLE, LOW (leaders take no records) or EXHAUSTED"
-                            + " (nobody takes records).",
+                    "1 for the current disk state, otherwise 0: NORMAL, LOW (leaders reject writes) or " + "EXHAUSTED (followers also stop appending).",
                     Tags.of("state", space.name()),
                     () -> sources.disk().space() == space ? 1 : 0);
         }
     }
 
-    /** What has as many series as there are topics, or groups. */
+    /** Updates the gauges that have one series per topic or group. */
     void refresh() {
         groupLags.show(sources.groupLags().latest());
         Map<String, ?> there = sources.metadata().current().topics();

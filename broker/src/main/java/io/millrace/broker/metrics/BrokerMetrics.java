@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** All that one broker counts and measures. For any thread. */
+/** All metrics of one broker. Thread-safe. */
 public final class BrokerMetrics implements AutoCloseable {
     private static final long NANOS_PER_MILLI = 1_000_000;
 
@@ -29,15 +29,19 @@ public final class BrokerMetrics implements AutoCloseable {
     private final Timer journalForces;
     private volatile @Nullable BrokerGauges gauges;
 
-    /** @param topicsMax that have series of their own */
+    /**
+     * Creates the metrics.
+     *
+     * @param topicsMax the maximum number of topics with their own series
+     */
     public BrokerMetrics(int topicsMax) {
         this.topics = new TopicMeters(registry, topicsMax);
         this.requests = new RequestMeters(registry, topics);
         this.replicas = new ReplicaMeters(registry);
         this.journalForces = forces(
                 registry,
-                "millrace.journal.force",
-                "Time to force terms and votes of all that wait to disk (LevelDB).");
+                "millrace.hard.state.fsync",
+                "Time to fsync one batch of Raft terms and votes (LevelDB).");
         new JvmMemoryMetrics().bindTo(registry);
         gc.bindTo(registry);
         new JvmThreadMetrics().bindTo(registry);
@@ -59,17 +63,17 @@ public final class BrokerMetrics implements AutoCloseable {
         journalForces.record(nanos, TimeUnit.NANOSECONDS);
     }
 
-    /** From now on these are shown as well. */
+    /** Registers the gauges for these sources. */
     public void show(BrokerGauges.Sources sources) {
         gauges = new BrokerGauges(registry, topics, sources);
     }
 
-    /** All topics that there are: the series of others are dropped. */
+    /** Removes the series of all topics other than the given ones. */
     public void topicsAre(Set<String> names) {
         topics.retain(names);
     }
 
-    /** Prometheus' text format, version 0.0.4. */
+    /** Returns all metrics in the Prometheus text format, version 0.0.4. */
     public String scrape() {
         BrokerGauges shown = gauges;
         if (shown != null) {
@@ -88,7 +92,7 @@ public final class BrokerMetrics implements AutoCloseable {
         return timer(registry, name, description, 0.25, 0.5, 1, 2.5, 5, 10, 25, 100, 500);
     }
 
-    /** A histogram with these bounds. */
+    /** Creates a histogram with these bucket bounds. */
     static Timer timer(MeterRegistry registry, String name, String description, double... millis) {
         return Timer.builder(name)
                 .description(description)

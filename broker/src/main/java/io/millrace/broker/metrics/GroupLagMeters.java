@@ -11,8 +11,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * How far groups are behind, up to so many groups with their topics; those that come later are added up. One that is gone gives its
- * place to the next.
+ * The lag gauges of consumer groups. A limited number of group and topic pairs get their own series, and later ones are
+ * summed into one. A series that disappears frees its slot.
  */
 final class GroupLagMeters {
     private static final GroupTopic OTHER = new GroupTopic(TopicMeters.OTHER, TopicMeters.OTHER);
@@ -25,8 +25,7 @@ final class GroupLagMeters {
         this.seriesMax = seriesMax;
         this.lags = MultiGauge.builder("millrace.group.lag.records")
                 .description(
-                        "Records of a topic that a group has yet to read, by what it has committed; told by the broker that"
-                                + " coordinates the group, which looks when it is asked, every 5 seconds at most.")
+                        "Records after a group's committed offsets in a topic. Reported by the group's " + "coordinator and refreshed by scrapes, at most every 5 seconds.")
                 .register(registry);
     }
 

@@ -11,7 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 
-/** What the replicas on this broker do, that of the metadata included. */
+/** The metrics of the local replicas, including the metadata replica. */
 public final class ReplicaMeters implements ReplicaMetrics {
     private final LongAdder proposals = new LongAdder();
     private final LongAdder proposedRequests = new LongAdder();
@@ -31,41 +31,41 @@ public final class ReplicaMeters implements ReplicaMetrics {
         counter(
                 registry,
                 "millrace.proposals",
-                "Proposals that leaders here have made: one log entry each.",
+                "Proposals made by leaders on this broker. Each is one Raft log entry.",
                 proposals);
         counter(
                 registry,
                 "millrace.proposed.requests",
-                "Produce requests in these proposals; with millrace_proposals_total: how well requests are merged.",
+                "Produce requests in the proposals made by leaders on this broker. Divide by " + "millrace_proposals_total for the requests per proposal.",
                 proposedRequests);
-        counter(registry, "millrace.proposed.records", "Records in these proposals.", proposedRecords);
-        counter(registry, "millrace.proposed.bytes", "Bytes in these proposals.", proposedBytes);
+        counter(registry, "millrace.proposed.records", "Records in the proposals made by leaders on this broker.", proposedRecords);
+        counter(registry, "millrace.proposed.bytes", "Bytes in the proposals made by leaders on this broker.", proposedBytes);
         counter(
                 registry,
                 "millrace.replication.sent.bytes",
-                "Bytes of entries that leaders here have sent to followers.",
+                "Bytes of log entries that leaders on this broker have sent to followers.",
                 replicatedBytes);
         counter(
                 registry,
                 "millrace.catch.up.sent.bytes",
-                "Bytes sent to replicas that catch up before they vote: moved, made anew or rebuilt.",
+                "Bytes sent to non-voting replicas that are catching up after a reassignment or rebuild.",
                 catchUpBytes);
         FunctionCounter.builder("millrace.catch.up.throttled.seconds", throttledMillis, adder -> adder.sum() / 1_000.0)
-                .description("Time that such bytes have waited for millrace.move-throttle, of each such replica.")
+                .description("Time that catch-up traffic was delayed by millrace.reassignment.throttle, summed over " + "replicas.")
                 .register(registry);
-        counter(registry, "millrace.elections.started", "Times that a replica here has stood for election.", campaigns);
-        counter(registry, "millrace.elections.won", "Times that a replica here has become leader.", elections);
+        counter(registry, "millrace.elections.started", "Elections started by replicas on this broker.", campaigns);
+        counter(registry, "millrace.elections.won", "Elections won by replicas on this broker.", elections);
         Gauge.builder("millrace.partition.queue.bytes", queuedBytes::sum)
                 .description(
-                        "Bytes of records that leaders here hold because they wait for a proposal or to be committed.")
+                        "Bytes of records that leaders on this broker have accepted but not yet committed.")
                 .register(registry);
-        Gauge.builder("millrace.replicas.asleep", asleep::size)
-                .description("Replicas here whose partitions are idle, and that do nothing until something is new.")
+        Gauge.builder("millrace.replicas.quiesced", asleep::size)
+                .description("Replicas on this broker that are quiesced because their partitions are idle.")
                 .register(registry);
         this.commits = BrokerMetrics.timer(
                 registry,
                 "millrace.commit",
-                "From when a leader here made a proposal until it was committed: on disk at a majority, or what the topic's flush.policy says.",
+                "Time from proposing an entry on this broker to committing it, as defined by the topic's " + "flush.policy.",
                 0.5,
                 1,
                 2.5,
@@ -78,7 +78,7 @@ public final class ReplicaMeters implements ReplicaMetrics {
                 1_000,
                 5_000);
         this.logForces = BrokerMetrics.forces(
-                registry, "millrace.log.force", "Time to force the log of one partition to disk (fdatasync).");
+                registry, "millrace.log.fsync", "Time to fsync one partition's log (fdatasync).");
     }
 
     private static void counter(MeterRegistry registry, String name, String description, LongAdder adder) {

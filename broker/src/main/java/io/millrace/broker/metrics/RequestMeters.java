@@ -13,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 
-/** What clients ask of this broker, whichever broker leads. */
+/** The metrics of the client requests that this broker receives, whichever broker leads the partition. */
 public final class RequestMeters implements Traffic {
     private static final double[] LATENCIES_MILLIS = {1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000};
     private final MeterRegistry registry;
@@ -29,15 +29,15 @@ public final class RequestMeters implements Traffic {
         this.produce = BrokerMetrics.timer(
                 registry,
                 "millrace.produce",
-                "From when a produce request was checked until it was acknowledged; refused ones are not in it.",
+                "Time from validating a produce request to acknowledging it. Excludes failed requests.",
                 LATENCIES_MILLIS);
         this.fetch = BrokerMetrics.timer(
                 registry,
                 "millrace.fetch",
-                "From when a read of one partition was checked until it was answered, with the time that it waited for records.",
+                "Time from validating a partition fetch to responding, including the wait for records.",
                 LATENCIES_MILLIS);
         FunctionCounter.builder("millrace.group.requests", coordinated, LongAdder::sum)
-                .description("Requests of consumer groups that were answered through this broker.")
+                .description("Consumer group requests completed through this broker.")
                 .register(registry);
     }
 
@@ -64,7 +64,7 @@ public final class RequestMeters implements Traffic {
         }
     }
 
-    /** A client, or the part of an answer, was told this error. */
+    /** Counts an error that was returned to a client, either for a request or for a part of it. */
     public void failed(String reason) {
         errors.computeIfAbsent(reason, this::begin).increment();
     }
@@ -73,7 +73,7 @@ public final class RequestMeters implements Traffic {
         LongAdder adder = new LongAdder();
         FunctionCounter.builder("millrace.request.errors", adder, LongAdder::sum)
                 .description(
-                        "Requests, and parts of requests, that were refused or failed, by the reason that the client was told.")
+                        "Requests and parts of requests that failed, by the reason returned to the client.")
                 .tag("reason", reason)
                 .register(registry);
         return adder;

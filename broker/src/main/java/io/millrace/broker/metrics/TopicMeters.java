@@ -11,13 +11,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * The counters of each topic, up to so many topics; those that come later share one. A topic that is deleted gives its place to
- * the next one that is used.
+ * The per-topic counters. A limited number of topics get their own series, and later ones share one. A deleted topic
+ * frees its slot for the next topic that is used.
  */
 final class TopicMeters {
     static final String OTHER = "_other";
 
-    /** What was done with one topic, or with all that have no counters of their own. */
+    /** The counters of one topic, or of all topics without their own series. */
     static final class Counters {
         final LongAdder produceRequests = new LongAdder();
         final LongAdder produceRecords = new LongAdder();
@@ -48,7 +48,7 @@ final class TopicMeters {
         return counters != null ? counters : own.size() < topicsMax ? begin(topic) : others;
     }
 
-    /** Whether this topic is told apart from others. */
+    /** Returns whether this topic has its own series. */
     boolean isOwn(String topic) {
         return own.containsKey(topic);
     }
@@ -66,7 +66,7 @@ final class TopicMeters {
         return counters;
     }
 
-    /** All topics that there are. */
+    /** Removes the series of all topics other than the given ones. */
     synchronized void retain(Set<String> topics) {
         own.entrySet().removeIf(entry -> {
             boolean gone = !topics.contains(entry.getKey());
@@ -82,32 +82,32 @@ final class TopicMeters {
                 counter(
                         topic,
                         "millrace.produce.requests",
-                        "Produce requests that were acknowledged through this broker.",
+                        "Produce requests acknowledged through this broker.",
                         counters.produceRequests),
                 counter(
                         topic,
                         "millrace.produce.records",
-                        "Records that were acknowledged through this broker.",
+                        "Records acknowledged through this broker.",
                         counters.produceRecords),
                 counter(
                         topic,
                         "millrace.produce.bytes",
-                        "Bytes of record batches that were acknowledged through this broker.",
+                        "Bytes of record batches acknowledged through this broker.",
                         counters.produceBytes),
                 counter(
                         topic,
                         "millrace.fetch.requests",
-                        "Reads of one partition that were answered through this broker, with records or without.",
+                        "Partition fetches completed through this broker, including empty ones.",
                         counters.fetchRequests),
                 counter(
                         topic,
                         "millrace.fetch.records",
-                        "Records that were read through this broker.",
+                        "Records fetched through this broker.",
                         counters.fetchRecords),
                 counter(
                         topic,
                         "millrace.fetch.bytes",
-                        "Bytes of record batches that were read through this broker.",
+                        "Bytes of record batches fetched through this broker.",
                         counters.fetchBytes));
     }
 

@@ -28,12 +28,16 @@ public final class ConnectionLimits extends Setup {
     private final Limit cluster;
     private final Limit replication;
 
-    /** @param descriptorsMax the file descriptor limit of the process; 0 if it is unknown, which disables the limits */
+    /**
+     * Creates the limits.
+     *
+     * @param descriptorsMax the file descriptor limit of the process; 0 if it is unknown, which disables the limits
+     */
     public ConnectionLimits(BrokerSettings settings, long descriptorsMax) {
         long total = descriptorsMax <= 0 ? Long.MAX_VALUE : descriptorsMax;
         this.settings = settings;
         this.grpc = new Limit("millrace.client.port", total / 4);
-        this.nativeClient = new Limit("millrace.client.link-port", total / 8);
+        this.nativeClient = new Limit("millrace.client.native-port", total / 8);
         this.http = new Limit("millrace.http.port", total / 16);
         this.cluster = new Limit("millrace.cluster.port", total / 16);
         this.replication = new Limit("millrace.cluster.replication-port", total / 16);

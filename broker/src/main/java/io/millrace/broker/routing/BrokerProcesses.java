@@ -4,21 +4,22 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Which processes of the cluster say that they are which broker, and whether any of them can be reached. Mostly there is one of each; there are
- * two while a broker that was started again elsewhere waits for the end of its former process to be noticed, and while an
- * id is used twice by mistake. Then one that leaves must not take the other along.
+ * The incarnations of each broker id in the cluster, and their reachability.
  *
- * @param <P> what tells processes apart
+ * <p>There is normally one per id. There are two if a broker was restarted elsewhere before the failure of its old
+ * incarnation was detected, or if an id is used twice by mistake. The removal of one must then not affect the other.
+ *
+ * @param <P> the type that identifies an incarnation
  */
 final class BrokerProcesses<P> {
     private final Map<Integer, Map<P, Boolean>> reachable = new HashMap<>();
 
-    /** A process of this broker is a member, and can be reached or not. */
+    /** Records that an incarnation is a member, and whether it is reachable. */
     void seen(int brokerId, P process, boolean canBeReached) {
         reachable.computeIfAbsent(brokerId, id -> new HashMap<>()).put(process, canBeReached);
     }
 
-    /** It is no member any more. */
+    /** Records that an incarnation is no longer a member. */
     void left(int brokerId, P process) {
         reachable.computeIfPresent(brokerId, (id, processes) -> {
             processes.remove(process);

@@ -16,8 +16,8 @@ import io.millrace.partition.replica.BrokerWatch;
 import java.util.function.Consumer;
 
 /**
- * Translates Akka's view of members into brokers for the {@link LeaderDirectory} and the replicas of idle groups, and logs a
- * line for each change, which is what an operator looks for first.
+ * An actor that translates Akka's member events into broker reachability, for the {@link LeaderDirectory} and for
+ * quiesced replicas. It logs each change, because operators look for these first.
  */
 public final class BrokerReachability extends AbstractBehavior<ClusterEvent.ClusterDomainEvent> {
     private final ActorRef<LeaderDirectory.Command> directory;
@@ -25,7 +25,11 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
     private final Consumer<Member> onMemberUp;
     private final BrokerProcesses<UniqueAddress> processes = new BrokerProcesses<>();
 
-    /** @param onMemberUp told of each member that is up, this broker itself included */
+    /**
+     * Creates the behavior.
+     *
+     * @param onMemberUp called for each member that is Up, including this broker
+     */
     public static Behavior<ClusterEvent.ClusterDomainEvent> create(
             ActorRef<LeaderDirectory.Command> directory, BrokerWatch watch, Consumer<Member> onMemberUp) {
         return Behaviors.setup(context -> new BrokerReachability(context, directory, watch, onMemberUp));
@@ -80,13 +84,13 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
     }
 
     private Behavior<ClusterEvent.ClusterDomainEvent> onUnreachable(ClusterEvent.UnreachableMember event) {
-        log("{} cannot be reached", event.member());
+        log("{} is unreachable", event.member());
         tell(event.member(), false);
         return this;
     }
 
     private Behavior<ClusterEvent.ClusterDomainEvent> onReachable(ClusterEvent.ReachableMember event) {
-        log("{} can be reached again", event.member());
+        log("{} is reachable again", event.member());
         tell(event.member(), true);
         return this;
     }
@@ -98,7 +102,10 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
         });
     }
 
-    /** Whoever sleeps and relied on a process that is lost looks anew, though another one has its id. */
+    /**
+     * Publishes a broker's reachability. Quiesced replicas that relied on a lost incarnation are woken even if another
+     * one has the same id.
+     */
     private void tell(int brokerId, boolean wasFound) {
         boolean canBeReached = processes.canBeReached(brokerId);
         if (processes.hasAny(brokerId)) {

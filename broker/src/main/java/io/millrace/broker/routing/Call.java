@@ -7,8 +7,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * One request on its way. Its answer is a {@link PartitionReply.Produced}, {@link PartitionReply.Fetched}, {@link PartitionReply.Offsets} or
- * {@link PartitionReply.Coordinated}, whichever was asked for, or fails with a {@link io.millrace.broker.FailureException}.
+ * A request in flight. Its response is a {@link PartitionReply.Produced}, {@link PartitionReply.Fetched},
+ * {@link PartitionReply.Offsets} or {@link PartitionReply.Coordinated}, depending on the request. It may instead fail
+ * with an {@link io.millrace.broker.FailureException}.
  */
 public final class Call {
     private final PartitionTarget target;
@@ -30,8 +31,9 @@ public final class Call {
     }
 
     /**
-     * Nobody waits for the answer any more: lets go of what the request holds. It may have been done all the same. A write ends only when
-     * the router says so, and is counted until then: mailboxes and queues that its records are in cannot be made to give them up.
+     * Cancels the call and releases its resources. The request may still take effect. A write ends, and stops being
+     * accounted for, only when the router completes it, because its records cannot be removed from mailboxes and
+     * queues.
      */
     public void cancel() {
         if (!answer.isDone()) {
@@ -47,7 +49,7 @@ public final class Call {
         return request instanceof Request.Produce;
     }
 
-    /** Ends it without an answer. */
+    /** Ends the call without a response. */
     void drop() {
         answer.cancel(false);
     }
@@ -60,7 +62,7 @@ public final class Call {
         return request;
     }
 
-    /** By the router's clock. */
+    /** Returns the deadline on the router's clock. */
     long deadlineMillis() {
         return deadlineMillis;
     }

@@ -13,14 +13,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
-/** How partitions stand, for administrators. For any thread. */
+/** Queries of partition status, for administrative APIs. Thread-safe. */
 public final class Inspection {
     private final LeaderView leaders;
     private final ActorRef<LeaderDirectory.Command> directory;
     private final ActorRef<ReplicaInspector.Command> inspector;
     private final Consumer<Behavior<LeadersAwaited.Message>> spawn;
 
-    /** @param spawn runs an actor of the broker's */
+    /**
+     * Creates the service.
+     *
+     * @param spawn spawns an actor in the broker's actor system
+     */
     public Inspection(
             LeaderView leaders,
             ActorRef<LeaderDirectory.Command> directory,
@@ -32,7 +36,10 @@ public final class Inspection {
         this.spawn = spawn;
     }
 
-    /** What each of these replicas, and no other, says of itself; empty if it does not answer within that time. Never fails. */
+    /**
+     * Returns the status that each of these replicas reports for itself, or empty for one that does not respond in
+     * time. Never fails.
+     */
     public CompletionStage<Map<ReplicaId, Optional<PartitionStatus>>> ask(
             Collection<ReplicaId> replicas, Duration timeout) {
         CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> answer = new CompletableFuture<>();
@@ -40,7 +47,7 @@ public final class Inspection {
         return answer;
     }
 
-    /** Whether, within this time, every partition of a new topic got a leader. */
+    /** Returns whether every partition of a new topic got a leader within the timeout. */
     public CompletionStage<Boolean> awaitLeaders(TopicMetadata topic, Duration timeout) {
         CompletableFuture<Boolean> done = new CompletableFuture<>();
         spawn.accept(LeadersAwaited.create(topic.id(), topic.partitionCount(), leaders, directory, timeout, done));

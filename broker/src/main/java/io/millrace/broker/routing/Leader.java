@@ -6,15 +6,15 @@ import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is known of a partition's leader.
+ * The known leader of a partition.
  *
- * @param term of that knowledge; a later term is newer
- * @param broker empty if the term has no leader yet, or it gave up
- * @param ref where it takes requests; null if that is not known, or it is not ready
- * @param reachable whether its broker can be reached now
+ * @param term the term that this information is from; a higher term is newer
+ * @param broker empty if the term has no leader yet, or its leader has stepped down
+ * @param ref the actor that accepts requests; null if it is unknown or not ready
+ * @param reachable whether the leader's broker is currently reachable
  */
 public record Leader(long term, OptionalInt broker, @Nullable ActorRef<PartitionCommand> ref, boolean reachable) {
-    /** Where to send a request; null if there is nowhere. */
+    /** Returns the actor to send requests to, or null if there is none. */
     public @Nullable ActorRef<PartitionCommand> readyRef() {
         return reachable ? ref : null;
     }

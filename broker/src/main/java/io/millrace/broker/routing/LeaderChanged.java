@@ -1,4 +1,4 @@
 package io.millrace.broker.routing;
 
-/** Something in the {@link LeaderView} is different now. */
+/** A notification that a partition's entry in the {@link LeaderView} has changed. */
 public record LeaderChanged(PartitionKey partition) {}

@@ -25,15 +25,17 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who leads each partition, kept up to date on every broker.
+ * The actor that tracks the leader of each partition, on every broker.
  *
- * <p>The replicas of this broker say what they observe. Of that, a directory passes on only what it knows at first hand: that
- * a replica <em>here</em> leads in a term, or leads no more. A directory that it sees for the first time gets all of it, and each is
- * told again until it has heard ({@link UntoldClaims}). A
- * later term is always right about an earlier one, and a term has one leader, whose claims arrive in the order in which
- * its broker made them: so the last writer of the highest term wins, whatever the order between brokers.
+ * <p>Local replicas report what they observe. A directory forwards only first-hand information to other brokers: that a
+ * <em>local</em> replica leads in a term, or no longer leads. A newly discovered directory gets all current claims, and
+ * each claim is resent until it is acknowledged ({@link UntoldClaims}).
  *
- * <p>This is a hint and never needed for safety: a replica that does not lead says so.
+ * <p>A higher term always supersedes a lower one. A term has one leader, whose claims arrive in the order in which its
+ * broker sent them. The last writer of the highest term therefore wins, regardless of the order between brokers.
+ *
+ * <p>The directory is only a hint, and safety never depends on it. A replica that is not the leader rejects the
+ * request.
  */
 public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Command> {
     static final ServiceKey<Command> KEY = ServiceKey.create(Command.class, "millrace-leader-directory");
@@ -41,26 +43,26 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     public sealed interface Command {}
 
-    /** From a replica of this broker. */
+    /** An observation from a local replica. */
     public record Observed(LeaderObserved observed) implements Command {}
 
-    /** Tell this one of each change from now on, until it stops. */
+    /** Subscribes an actor to all future changes, until it stops. */
     public record Subscribe(ActorRef<LeaderChanged> subscriber) implements Command {}
 
-    /** These topics are gone for good. */
+    /** Removes the entries of deleted topics. */
     public record Forget(Set<Long> topicIds) implements Command {
         public Forget {
             topicIds = Set.copyOf(topicIds);
         }
     }
 
-    /** As the failure detector or the membership says. */
+    /** A change of reachability, from the failure detector or the membership. */
     public record Reachability(int brokerId, boolean reachable) implements Command {}
 
-    /** Has left for good, or its process has been replaced by another: its actors are gone. */
+    /** A broker has left or was replaced by a new incarnation, so its actors no longer exist. */
     public record Gone(int brokerId) implements Command {}
 
-    /** From the directory of another broker, which is to hear that it has arrived. */
+    /** A batch of claims from another broker's directory, which expects an acknowledgement. */
     @SerialName("leader-directory.update")
     record Claims(String clusterId, long number, List<Claim> claims, ActorRef<Command> from)
             implements Command, ControlMessage {
@@ -69,14 +71,18 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         }
     }
 
-    /** @param ref null: the replica there does not lead in this term any more */
+    /**
+     * A claim of leadership.
+     *
+     * @param ref the leader's actor, or null if that replica no longer leads in this term
+     */
     record Claim(long topicId, int partition, long term, int brokerId, @Nullable ActorRef<PartitionCommand> ref) {
         PartitionKey key() {
             return new PartitionKey(topicId, partition);
         }
     }
 
-    /** Claims have arrived. */
+    /** The acknowledgement of a batch of claims. */
     @SerialName("leader-directory.ack")
     record Heard(long number, ActorRef<Command> by) implements Command, ControlMessage {}
 
@@ -91,18 +97,22 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     private final int brokerId;
     private final Supplier<String> clusterId;
     private final Map<PartitionKey, Leader> leaders;
-    /** Of replicas here that lead now. */
+    /** The claims of the local replicas that currently lead. */
     private final Map<PartitionKey, Claim> ownClaims = new HashMap<>();
 
     private final Set<Integer> unreachable = new HashSet<>();
     private final List<ActorRef<LeaderChanged>> subscribers = new ArrayList<>();
     private final Map<ActorRef<Command>, UntoldClaims> peers = new HashMap<>();
-    /** Of claims that were told. */
+    /** The sequence number of the last batch of claims that was sent. */
     private long lastPart;
 
     private final TimerScheduler<Command> timers;
 
-    /** @param clusterId this broker's; claims from another cluster are dropped */
+    /**
+     * Creates the behavior.
+     *
+     * @param clusterId supplies this broker's cluster id; claims from another cluster are dropped
+     */
     public static Behavior<Command> create(int brokerId, Supplier<String> clusterId, LeaderView view) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> new LeaderDirectory(context, timers, brokerId, clusterId, view)));
@@ -148,8 +158,8 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
                 observed.replica().topicId(), observed.replica().partition());
         ActorRef<PartitionCommand> ref = observed.leaderRef().orElse(null);
         OptionalInt broker = ref == null ? observed.leader() : OptionalInt.of(brokerId);
-        // A follower here learns who leads in a term without learning where, and may miss that leader for a moment:
-        // neither must hide what the leader itself said. If that was our own replica, withdraw() sees to it.
+        // A local follower learns the leader's id but not its actor, and may briefly lose track of the leader. Neither
+        // must overwrite the leader's own claim. If that claim was from the local replica, withdraw() handles it.
         boolean knowsLess = ref == null && isKnownToLeadIn(observed.term(), key);
         boolean changed = !knowsLess && merge(key, observed.term(), broker, ref);
         if (ref != null) {
@@ -165,7 +175,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         return this;
     }
 
-    /** The replica here has stepped down: whoever believes in it should wait for the next leader instead of asking it. */
+    /** Withdraws the claim of a local replica that has stepped down, so that routers wait for the next leader. */
     private void withdraw(PartitionKey key) {
         Claim claim = ownClaims.remove(key);
         if (claim != null) {

@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** What a {@link LeaderDirectory} knows, to be read by any thread at any time. */
+/** A thread-safe view of the leaders that a {@link LeaderDirectory} knows. */
 public final class LeaderView {
     private final Map<PartitionKey, Leader> leaders = new ConcurrentHashMap<>();
 
@@ -13,7 +13,7 @@ public final class LeaderView {
         return Optional.ofNullable(leaders.get(partition));
     }
 
-    /** How many partitions that broker leads and takes requests for. */
+    /** Returns the number of partitions that a broker leads and serves. */
     public int ledBy(int broker) {
         int led = 0;
         for (Leader leader : leaders.values()) {
@@ -22,7 +22,7 @@ public final class LeaderView {
         return led;
     }
 
-    /** Only the directory writes. */
+    /** Returns the mutable map. Only the directory may write to it. */
     Map<PartitionKey, Leader> leaders() {
         return leaders;
     }

@@ -8,9 +8,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntPredicate;
 
-/** Waits until each partition of a new topic has a leader, as this broker knows. */
+/** An actor that waits until this broker knows a leader for each partition of a new topic. */
 public final class LeadersAwaited {
-    /** One that was found just before this actor had subscribed is told to nobody. */
+    /** The polling interval. There is no notification for a leader that was found just before this actor subscribed. */
     private static final Duration LOOK_EVERY = Duration.ofMillis(20);
 
     public sealed interface Message {}
@@ -25,7 +25,11 @@ public final class LeadersAwaited {
 
     private LeadersAwaited() {}
 
-    /** @param done completed with whether it came to that in time */
+    /**
+     * Creates the behavior.
+     *
+     * @param done completed with whether all partitions got a leader in time
+     */
     public static Behavior<Message> create(
             long topicId,
             int partitions,
@@ -61,7 +65,10 @@ public final class LeadersAwaited {
                 .build();
     }
 
-    /** Begins with the partition that had no leader last time: else each of thousands of elections would cost a look at thousands of partitions. */
+    /**
+     * A check that resumes at the partition that had no leader last time. Otherwise each of thousands of elections
+     * would cause a scan of thousands of partitions.
+     */
     static final class AllLed implements BooleanSupplier {
         private final int partitions;
         private final IntPredicate isLed;

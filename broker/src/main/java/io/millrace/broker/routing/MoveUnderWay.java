@@ -7,20 +7,20 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A partition that is under way to other brokers.
+ * A partition reassignment in progress.
  *
- * @param from the brokers that hold it now
- * @param to those that shall, the preferred leader first
- * @param waitsFor why it does not move at the moment, for people; empty if nothing is known to be in its way
+ * @param from the current replicas
+ * @param to the target replicas, with the preferred leader first
+ * @param blockedReason a human-readable reason why the reassignment is blocked; empty if none is known
  */
 public record MoveUnderWay(
-        String topic, int partition, List<Integer> from, List<Integer> to, ReassignmentCause cause, String waitsFor) {
+        String topic, int partition, List<Integer> from, List<Integer> to, ReassignmentCause cause, String blockedReason) {
     public MoveUnderWay {
         from = List.copyOf(from);
         to = List.copyOf(to);
     }
 
-    /** In the order of topics and partitions. */
+    /** Returns all reassignments in progress, ordered by topic and partition. */
     public static List<MoveUnderWay> all(ClusterMetadata metadata, LeaderView leaders) {
         List<MoveUnderWay> all = new ArrayList<>();
         for (TopicMetadata topic : metadata.topics().values()) {
@@ -31,20 +31,21 @@ public record MoveUnderWay(
                             topic.replicas(partition),
                             target,
                             known.cause(),
-                            waitsFor(topic, partition, leaders)))));
+                            blockedReason(topic, partition, leaders)))));
         }
         return all;
     }
 
-    /** Every step of a move is its leader's. */
-    public static String waitsFor(TopicMetadata topic, int partition, LeaderView leaders) {
+    /**
+     * Returns why a partition cannot be reassigned now, or an empty string. Every step of a reassignment needs a
+     * leader.
+     */
+    public static String blockedReason(TopicMetadata topic, int partition, LeaderView leaders) {
         boolean isLed = leaders.leaderOf(new PartitionKey(topic.id(), partition))
                 .map(Leader::readyRef)
                 .isPresent();
         return isLed
                 ? ""
-                : topic.name() + "-" + partition
-                        + " has no leader: nothing moves until a majority of its replicas, on brokers "
-                        + topic.replicas(partition) + ", has elected one";
+                : topic.name() + "-" + partition + " has no leader: it cannot be reassigned until a majority of its replicas, on brokers " + topic.replicas(partition) + ", elects one";
     }
 }

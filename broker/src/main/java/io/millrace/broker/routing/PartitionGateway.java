@@ -9,8 +9,8 @@ import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Where the front door hands requests over: takes them up to a bound, refuses them beyond it, and gives each to the router
- * of its partition. For any thread.
+ * The entry point for requests to partitions. It admits requests up to its limits, rejects the rest, and passes each
+ * admitted one to its partition's router. Thread-safe.
  */
 public final class PartitionGateway {
     private final List<ActorRef<RequestRouter.Command>> routers;
@@ -19,15 +19,18 @@ public final class PartitionGateway {
     private final IntSupplier pendingRequestsMax;
     private final Traffic traffic;
     private final AtomicLong pendingBytes = new AtomicLong();
-    /** Fetches apart: most of them wait for records, and must not be in the way of those who bring some. */
+    /**
+     * Fetches are counted separately. Most of them are waiting for records, and must not crowd out produce requests.
+     */
     private final AtomicInteger pendingFetches = new AtomicInteger();
 
     private final AtomicInteger pendingOthers = new AtomicInteger();
 
     /**
-     * @param clockMillis that of the routers; it only ever goes forward
-     * @param pendingBytesMax asked for each request, as is the next
-     * @param traffic hears of what is answered
+     * Creates a gateway. Both limits are read for each request.
+     *
+     * @param clockMillis the routers' monotonic clock
+     * @param listener notified of each successful response
      */
     public PartitionGateway(
             List<ActorRef<RequestRouter.Command>> routers,
@@ -42,7 +45,7 @@ public final class PartitionGateway {
         this.traffic = traffic;
     }
 
-    /** The clock that deadlines are given by. */
+    /** Returns the current time on the clock that deadlines use. */
     public long nowMillis() {
         return clockMillis.getAsLong();
     }
@@ -62,7 +65,8 @@ public final class PartitionGateway {
             release(pending, size);
             call.fail(new Failure.Overloaded("too many bytes are pending on this broker", bytesMax));
         } else {
-            // Before the router has it, so that no end is missed; the stage itself is of no use to anyone.
+            // Register the callback before the router gets the call, so that no completion is missed. The returned
+            // stage is not needed.
             long beginNanos = System.nanoTime();
             var unused = call.answer().whenComplete((reply, thrown) -> {
                 release(pending, size);

@@ -2,7 +2,10 @@ package io.millrace.broker.routing;
 
 import java.util.Comparator;
 
-/** A partition, told apart from one of an earlier topic of the same name. Ordered by topic, then by number. */
+/**
+ * The identity of a partition, distinct from that of a deleted topic with the same name. Ordered by topic id, then by
+ * partition.
+ */
 public record PartitionKey(long topicId, int partition) implements Comparable<PartitionKey> {
     private static final Comparator<PartitionKey> ORDER =
             Comparator.comparingLong(PartitionKey::topicId).thenComparingInt(PartitionKey::partition);

@@ -1,6 +1,6 @@
 package io.millrace.broker.routing;
 
-/** A partition that a request is for. */
+/** The partition that a request is addressed to. */
 public record PartitionTarget(String topic, long topicId, int partition) {
     public PartitionKey key() {
         return new PartitionKey(topicId, partition);

@@ -23,17 +23,21 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
- * Asks replicas, leaders or not, how they stand: for people who look, not for the path of messages. Thousands are not asked at once, but
- * {@value #OPEN_MAX} of each broker: one that is slow to answer delays its own only.
+ * An actor that queries the status of replicas, whether they lead or not. It serves administrative requests and is not
+ * on the data path. At most {@value #OPEN_MAX} queries per broker are in flight, so a slow broker delays only its own
+ * replicas.
  */
 public final class ReplicaInspector extends AbstractBehavior<ReplicaInspector.Command> {
-    /** Questions that a broker has not answered, of one who looks. */
+    /** The maximum number of queries in flight to one broker, per inspection. */
     static final int OPEN_MAX = 256;
 
     public sealed interface Command {}
 
     /**
-     * @param answer for each replica; empty if it does not answer in time, or its broker cannot be reached; never fails
+     * A request for the status of replicas.
+     *
+     * @param result completed with each replica's status, which is empty if it is unreachable or does not respond in
+     *     time; never fails
      */
     public record Inspect(
             Collection<ReplicaId> replicas,
@@ -49,11 +53,11 @@ public final class ReplicaInspector extends AbstractBehavior<ReplicaInspector.Co
 
     private record TimedOut(Look look) implements Command {}
 
-    /** What somebody wants to know, as far as it is known. */
+    /** An inspection in progress, with the results so far. */
     private static final class Look {
         private final Map<ReplicaId, Optional<PartitionStatus>> statuses = new HashMap<>();
         private final CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> answer;
-        /** Those that have neither answered nor turned out to be out of reach. */
+        /** The number of replicas that have neither responded nor been found unreachable. */
         private int unknown;
 
         Look(Inspect wanted) {
@@ -63,7 +67,7 @@ public final class ReplicaInspector extends AbstractBehavior<ReplicaInspector.Co
         }
     }
 
-    /** Of the replicas that somebody wants to know of, those of one broker. */
+    /** The replicas on one broker that an inspection still has to query. */
     private record Lane(Look look, Iterator<ReplicaId> rest) {}
 
     private record Open(Lane lane, ReplicaId replica) {}
@@ -124,7 +128,7 @@ public final class ReplicaInspector extends AbstractBehavior<ReplicaInspector.Co
     private Behavior<Command> onReplied(Replied message) {
         Open answered = open.remove(message.reply().requestId());
         if (answered == null) {
-            return this; // too late
+            return this; // the inspection has timed out
         }
         Look look = answered.lane.look;
         if (message.reply() instanceof PartitionReply.Status status) {

@@ -7,35 +7,35 @@ import io.millrace.partition.replica.PartitionReply;
 import io.millrace.partition.replica.ReadMode;
 import java.util.OptionalLong;
 
-/** What the front door asks of a partition's leader, or of any of its replicas. */
+/** A request from the client API to a partition's leader, or to any of its replicas. */
 public sealed interface Request {
-    /** As the leader takes it. */
+    /** Returns the command to send to the replica. */
     PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo);
 
-    /** Whether a replica that does not lead may answer. */
+    /** Returns whether a follower may serve the request. */
     default boolean mayAskAnyReplica() {
         return false;
     }
 
-    /** Whether no harm is done if a leader that was lost has done it too. */
+    /** Returns whether a retry is safe even if a lost leader has already applied the request. */
     default boolean mayBeRepeated() {
         return true;
     }
 
-    /** Whether it may have been done although no answer came. */
+    /** Returns whether the request changes state, and so may have taken effect even without a response. */
     default boolean isChange() {
         return false;
     }
 
-    /** Of records; what it counts against the limit of pending bytes. */
+    /** Returns the size of the request's records, which counts against the limit on pending bytes. */
     default int sizeBytes() {
         return 0;
     }
 
     /**
-     * Append. The leader writes into the bytes: nobody else may keep them.
+     * Appends records. The leader modifies the bytes, so the caller must not keep a reference to them.
      *
-     * @param hashes of the records, as {@link PartitionCommand.Produce} has them
+     * @param hashes the records' hashes, as in {@link PartitionCommand.Produce}
      */
     record Produce(Payload batches, int recordCount, Payload hashes) implements Request {
         public Produce(Payload batches, int recordCount) {
@@ -64,8 +64,10 @@ public sealed interface Request {
     }
 
     /**
-     * @param waitUntilMillis by the router's clock: a second attempt does not begin to wait anew
-     * @param slicedBytesMax as {@link PartitionCommand.Fetch} has it
+     * Fetches records.
+     *
+     * @param waitUntilMillis the end of the wait on the router's clock, so that a retry does not restart it
+     * @param slicedBytesMax as in {@link PartitionCommand.Fetch}
      */
     record Fetch(long offset, int maxBytes, int minBytes, long waitUntilMillis, ReadMode mode, int slicedBytesMax)
             implements Request {
@@ -94,7 +96,7 @@ public sealed interface Request {
         }
     }
 
-    /** Which offsets can be read; and, if a timestamp is given, which is the first record with it or a later one. */
+    /** Queries the readable offset range and, if a timestamp is given, the first record at or after it. */
     record Offsets(OptionalLong timestampMillis, ReadMode mode) implements Request {
         @Override
         public PartitionCommand command(long requestId, long nowMillis, ActorRef<PartitionReply> replyTo) {
@@ -108,9 +110,9 @@ public sealed interface Request {
     }
 
     /**
-     * For what is built upon the partition.
+     * A request for the coordinator that runs on top of the partition.
      *
-     * @param waitUntilMillis as with {@link Fetch}
+     * @param waitUntilMillis as in {@link Fetch}
      */
     record Coordinate(Payload request, long waitUntilMillis, boolean mayBeRepeated, boolean isChange)
             implements Request {

@@ -26,23 +26,24 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends requests to the leaders of their partitions, and knows what became of each. A read that any replica may answer is
- * given to the one on this broker first, if there is one; what that does not answer takes the way of all requests.
+ * An actor that sends requests to their partitions' leaders and tracks the outcome of each. A read that allows
+ * followers goes to the local replica first, if there is one. If that replica cannot serve it, it is routed like any
+ * other request.
  *
- * <p>The states of a request, and what ends it:
+ * <p>The states of a request:
  *
  * <pre>
- *                 leader ready                         answered
- *  ──▶ waiting ───────────────────▶ sent ────────────────────────────────────▶ succeeded or failed, as the leader says
- *        │  ▲                        │ │
- *        │  └────────────────────────┘ │ leader replaced, or its broker out of reach
- *        │    "not leader"; a read     └──────────────────────────────────────▶ a produce: outcome unknown
- *        │    whose leader is lost, or whatever else may be repeated
- *        └── deadline: no leader        (sent: deadline: outcome unknown; for a read: no leader)
+ *  state     event                                result
+ *  waiting   a leader is ready                    sent
+ *  waiting   deadline                             no leader
+ *  sent      response                             success or error, as the leader reports
+ *  sent      "not leader"                         waiting
+ *  sent      leader replaced or unreachable       waiting if retriable, otherwise outcome unknown
+ *  sent      deadline                             outcome unknown for a write, no leader for a read
  * </pre>
  */
 public final class RequestRouter extends AbstractBehavior<RequestRouter.Command> {
-    /** A leader that says it is none, while the directory has no other: ask again after this. */
+    /** The retry delay after a "not leader" response while the directory knows no other leader. */
     static final Duration RETRY_AFTER = Duration.ofMillis(50);
 
     public sealed interface Command {}
@@ -61,15 +62,15 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         INSTANCE
     }
 
-    /** One request; what changes is changed by the router alone. */
+    /** A request in the router. Only the router modifies it. */
     private static final class Pending {
         final long id;
         final Call call;
-        /** The replica on this broker has it: it is in no lane. */
+        /** Whether the request is at the local replica, and therefore in no queue. */
         boolean isHere;
-        /** The leader that has it; null while it waits. */
+        /** The leader that the request was sent to, or null while it waits. */
         @Nullable ActorRef<PartitionCommand> sentTo;
-        /** What the last leader asked said of itself. */
+        /** The failure that the last leader reported, if any. */
         @Nullable String problem;
 
         Pending(long id, Call call) {
@@ -89,19 +90,19 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     /** The replicas on this broker. */
     @FunctionalInterface
     public interface LocalReplicas {
-        /** None that may be read. */
+        /** No local replica that can be read. */
         LocalReplicas NONE = (partition, command) -> false;
 
-        /** Whether there is one of this partition, which has the command now. */
+        /** Sends the command to the partition's local replica, and returns whether there is one. */
         boolean tell(PartitionTarget partition, PartitionCommand command);
     }
 
-    /** The pending requests of one partition, in the order in which they came. */
+    /** The pending requests of one partition, in arrival order. */
     private static final class Lane {
         final TreeMap<Long, Pending> requests = new TreeMap<>();
-        /** How many of them no leader has. */
+        /** The number of requests that are not at a leader. */
         int waiting;
-        /** Who has all others, as far as is known. */
+        /** The leader that has all the other requests, as far as is known. */
         @Nullable ActorRef<PartitionCommand> leader;
     }
 
@@ -114,7 +115,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
 
     private final Map<Long, Pending> pending = new HashMap<>();
     private final Map<Call, Pending> byCall = new HashMap<>();
-    /** Of the partitions that have pending requests. */
+    /** The queues of the partitions that have pending requests. */
     private final Map<PartitionKey, Lane> lanes = new HashMap<>();
 
     private final TreeSet<Pending> byDeadline =
@@ -123,9 +124,11 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private long timerAtMillis = Long.MAX_VALUE;
 
     /**
-     * @param here for reads that need no leader
-     * @param clientAddressOf where a broker serves clients, as host:port
-     * @param clockMillis only ever goes forward
+     * Creates the behavior.
+     *
+     * @param localReplicas serves the reads that need no leader
+     * @param clientAddressOf returns a broker's client address as host:port
+     * @param clockMillis a monotonic clock
      */
     public static Behavior<Command> create(
             LeaderView view,
@@ -199,7 +202,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         lane.requests.put(request.id, request);
         lane.waiting++;
         ActorRef<PartitionCommand> leader = readyLeader(key);
-        // Whoever comes behind one that waits, waits as well: order is kept.
+        // To keep the order, a request waits if an earlier one is waiting.
         if (leader != null && lane.waiting == 1) {
             if (leader.equals(lane.leader)) {
                 send(lane, request, leader, now);
@@ -213,7 +216,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         PartitionReply reply = message.reply();
         Pending request = pending.get(reply.requestId());
         if (request == null) {
-            return this; // Ended before: by its deadline, its caller, or a change of leader.
+            return this; // Already ended by its deadline, a cancellation or a leader change.
         }
         PartitionTarget target = request.call.target();
         if (request.isHere
@@ -227,7 +230,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         } else if (reply instanceof PartitionReply.OutcomeUnknown && request.mayBeRepeated()) {
             waitForAnother(request, null);
         } else if (reply instanceof PartitionReply.OutcomeUnknown) {
-            fail(request, outcomeUnknown(target, "its leader lost leadership before it was committed"));
+            fail(request, outcomeUnknown(target, "the leader lost leadership before the write was committed"));
         } else if (reply instanceof PartitionReply.Overloaded overloaded) {
             fail(request, new Failure.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
         } else if (reply instanceof PartitionReply.DiskFull) {
@@ -251,7 +254,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         return this;
     }
 
-    /** Surely not done: another leader, or this one when it is ready, may get it. */
+    /**
+     * Requeues a request that is safe to send again. It goes to another leader, or to the same one when that is ready.
+     */
     private void waitForAnother(Pending request, @Nullable String problem) {
         ActorRef<PartitionCommand> refusedBy = request.sentTo;
         request.problem = problem;
@@ -307,7 +312,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         request.call.drop();
     }
 
-    /** A fetch that waits at a replica would take room there until its time is over. */
+    /** Cancels a fetch at its replica, where it would otherwise occupy a slot until its wait expires. */
     private void letGo(Pending request) {
         if (request.call.request() instanceof Request.Fetch) {
             PartitionCommand abandon = new PartitionCommand.AbandonFetch(request.id, replies);
@@ -333,7 +338,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private Failure failureAtDeadline(Pending request) {
         PartitionTarget target = request.call.target();
         if (request.sentTo != null && request.call.request().isChange()) {
-            return outcomeUnknown(target, "the deadline passed before an answer came");
+            return outcomeUnknown(target, "the request timed out before the leader responded");
         }
         if (request.problem != null) {
             return new Failure.ReplicaFailed(target.topic(), target.partition(), request.problem);
@@ -372,7 +377,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                 if (request.sentTo == null) {
                     send(lane, request, leader, now);
                 } else if (!request.sentTo.equals(leader)) {
-                    return; // it may yet be refused, and has to go first then
+                    return; // the old leader may still reject it, and it must then be resent first
                 }
             }
             lane.leader = leader;
@@ -416,7 +421,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         }
     }
 
-    /** One timer, for the earliest deadline; it is not moved when that request ends, so that most cost no timer at all. */
+    /**
+     * Sets the single timer for the earliest deadline. The timer is not reset when that request ends, so most requests
+     * cause no timer operation.
+     */
     private void armTimer() {
         if (!byDeadline.isEmpty() && byDeadline.first().deadlineMillis() < timerAtMillis) {
             timerAtMillis = byDeadline.first().deadlineMillis();

@@ -2,12 +2,19 @@ package io.millrace.broker.routing;
 
 import io.millrace.partition.replica.PartitionReply;
 
-/** Hears of each request to a partition that was answered. Called by the router's thread: quick, and throws nothing. */
+/**
+ * A listener for successful responses from partitions. It runs on the router's thread, so it must be fast and must not
+ * throw.
+ */
 @FunctionalInterface
 public interface Traffic {
-    /** Nobody counts. */
+    /** A listener that does nothing. */
     Traffic NONE = (target, request, reply, nanos) -> {};
 
-    /** @param nanos since the request was taken */
+    /**
+     * Called for each successful response.
+     *
+     * @param nanos the time since the request was admitted
+     */
     void answered(PartitionTarget target, Request request, PartitionReply reply, long nanos);
 }

@@ -8,11 +8,12 @@ import java.util.Map;
 import java.util.function.LongSupplier;
 
 /**
- * What the directory of another broker has yet to hear, of each partition only the last. One part of it is on its way at a time, until it is
- * answered: of messages between brokers some are lost when too many wait, and no leader says twice that it leads.
+ * The leader claims that another broker's directory has not acknowledged yet, with only the latest one per partition.
+ * One batch is in flight at a time, and it is resent until it is acknowledged. Messages between brokers are dropped
+ * under overload, and a leader announces itself only once.
  */
 final class UntoldClaims {
-    /** In one message. */
+    /** The maximum number of claims per message. */
     private static final int CLAIMS_MAX = 1_000;
 
     private final Map<PartitionKey, Claim> untold = new LinkedHashMap<>();
@@ -21,9 +22,10 @@ final class UntoldClaims {
     private long number;
 
     /**
-     * None of them is told yet.
+     * Creates a queue in which all the given claims are unsent.
      *
-     * @param numbers for what is sent: the other directory may still answer to what an earlier object of this class has sent it
+     * @param numbers supplies the batch numbers, which must be unique across instances, because the peer may still
+     *     acknowledge a batch of an earlier one
      */
     UntoldClaims(Collection<Claim> claims, LongSupplier numbers) {
         this.numbers = numbers;
@@ -34,7 +36,7 @@ final class UntoldClaims {
         untold.put(claim.key(), claim);
     }
 
-    /** Takes up the next part. False if there is none, or one is on its way. */
+    /** Starts the next batch. Returns false if nothing is unsent or a batch is already in flight. */
     boolean goesOn() {
         if (isAwaited() || untold.isEmpty()) {
             return false;
@@ -45,7 +47,7 @@ final class UntoldClaims {
         return true;
     }
 
-    /** Whether something is on its way. */
+    /** Returns whether a batch is in flight. */
     boolean isAwaited() {
         return !onTheWay.isEmpty();
     }
@@ -54,12 +56,12 @@ final class UntoldClaims {
         return onTheWay;
     }
 
-    /** Of what is on its way, or was last. */
+    /** Returns the number of the current or last batch. */
     long number() {
         return number;
     }
 
-    /** An answer to what was sent twice comes twice. */
+    /** Acknowledges a batch. Duplicate acknowledgements of a resent batch are ignored. */
     void heard(long part) {
         if (part == number) {
             onTheWay = List.of();

@@ -1,25 +1,30 @@
 /**
- * How a request finds the partition's leader, and how an answer finds its request.
+ * The routing of requests to partition leaders, and of responses back to their callers.
  *
  * <pre>
- *  front door ── PartitionGateway ──▶ RequestRouter (a few actors; a partition always has the same one)
- *                admission: bytes,      │ correlation id → pending        tell, replyTo = router
- *                requests               ├────────────────────────────────▶ leader's PartitionActor, here or elsewhere
- *                                       │ ◀──────────────────────────────── PartitionReply
- *                LeaderView ◀── reads ──┘
- *                    ▲ writes
- *                LeaderDirectory (one actor) ◀── LeaderObserved, from this broker's replicas
- *                    ▲   │
- *                    │   └──▶ directories of the other brokers: the leaders that live here
- *                BrokerReachability: who cannot be reached now, as Akka Cluster says
+ *  client API
+ *      │
+ *  PartitionGateway      admission control by bytes and requests
+ *      │
+ *  RequestRouter         a few actors, each partition always on the same one; tracks requests by correlation id
+ *      │   ├── command ──▶ the leader's PartitionActor, local or remote
+ *      │   ◀── PartitionReply
+ *      ▼ reads
+ *  LeaderView
+ *      ▲ writes
+ *  LeaderDirectory       one actor
+ *      ◀── LeaderObserved from local replicas
+ *      ◀─▶ the directories of other brokers, each announcing its local leaders
+ *      ◀── BrokerReachability, from Akka Cluster
  * </pre>
  *
- * <p>No {@code ask} on this path: it would cost an actor and, from Java, often a thread for each request. Each request ends
- * in exactly one of three ways, by its deadline at the latest: answered; surely not done; or done perhaps
- * ({@link io.millrace.broker.Failure.OutcomeUnknown}). Only what was surely not done is sent again.
+ * <p>This path does not use {@code ask}, which would cost an actor and, from Java, often a thread per request. Each
+ * request ends by its deadline in exactly one of three ways: it got a response, it was definitely not applied, or it
+ * may have been applied ({@link io.millrace.broker.Failure.OutcomeUnknown}). Only requests that were definitely not
+ * applied, or that are safe to repeat, are retried.
  *
- * <p>Requests for one partition reach its leader in the order in which the gateway got them. While one waits for a leader, all
- * that come after it wait as well.
+ * <p>Requests for one partition reach its leader in the order in which the gateway received them. While one of them
+ * waits for a leader, all later ones wait too.
  */
 @NullMarked
 package io.millrace.broker.routing;

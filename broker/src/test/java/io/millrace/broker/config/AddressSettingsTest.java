@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Hosts and ports in the settings. */
+/** Tests for host and port settings. */
 @Tag("slow")
 class AddressSettingsTest {
     private static final List<String> HOST_SETTINGS = List.of(
@@ -43,7 +43,7 @@ class AddressSettingsTest {
                 "fe80::1%eth0",
                 "300.1.1.1"
             })
-    void aHostThatAkkaCannotUseIsRejectedInEverySetting(String host) {
+    void invalidHostIsRejectedInEverySetting(String host) {
         HOST_SETTINGS.forEach(key -> assertRejected(key, host));
         assertRejected("cluster.seeds", host + ":9192");
         assertRejected("cluster.seeds-dns", host + ":9192");
@@ -58,7 +58,7 @@ class AddressSettingsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"::1", "[::1]"})
-    void anIpv6AddressIsPrintedAndPassedToAkkaWithOnePairOfBrackets(String host) {
+    void ipv6AddressGetsExactlyOnePairOfBrackets(String host) {
         BrokerSettings settings =
                 load("cluster.host", host, "client.host", host, "http.host", host, "cluster.seeds", "[::1]:9192");
 
@@ -70,13 +70,13 @@ class AddressSettingsTest {
     }
 
     @Test
-    void anIpv6SeedNeedsBracketsAndNoSpellingOfTheWildcardIsAdvertised() {
+    void ipv6SeedWithoutBracketsAndWildcardHostAreRejected() {
         assertRejected("cluster.seeds", "fd00::1:9192");
         assertRejected("client.host", "0:0:0:0:0:0:0:0");
     }
 
     @Test
-    void anAdvertisedPortDoesNotChangeThePortThatIsBound() {
+    void advertisedPortDoesNotChangeBoundPort() {
         BrokerSettings settings = load("client.advertised-port", "19092", "http.advertised-port", "19192");
 
         assertThat(settings.frontDoor().address().port()).isEqualTo(9092);
@@ -86,19 +86,19 @@ class AddressSettingsTest {
     }
 
     @Test
-    void behindAPortMappingTheLinkPortIsAdvertisedOnlyIfItIsConfigured() {
+    void nativePortBehindPortMappingIsAdvertisedOnlyIfConfigured() {
         assertThat(load().frontDoor().linkPortForClients(40_000)).isEqualTo(40_000);
         assertThat(load("client.advertised-port", "1").frontDoor().linkPortForClients(40_000))
                 .isZero();
-        assertThat(load("client.advertised-port", "1", "client.link-port", "2")
+        assertThat(load("client.advertised-port", "1", "client.native-port", "2")
                         .frontDoor()
                         .linkPortForClients(2))
                 .isEqualTo(2);
-        assertThat(load("client.link-port", "2", "client.advertised-link-port", "3")
+        assertThat(load("client.native-port", "2", "client.advertised-native-port", "3")
                         .frontDoor()
                         .linkPortForClients(2))
                 .isEqualTo(3);
-        assertRejected("client.advertised-link-port", "3");
+        assertRejected("client.advertised-native-port", "3");
     }
 
     private static void assertRejected(String key, String value) {

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class SettingsLoaderTest {
 
     @Test
-    void theDefaultsAreABrokerThatIsAClusterByItself() {
+    void defaultsDescribeSingleBrokerCluster() {
         BrokerSettings settings = load(Map.of());
 
         assertThat(settings.brokerId()).isEqualTo(1);
@@ -40,7 +40,7 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void brokersAreFoundByANameInDnsInsteadOfAList() {
+    void seedsCanComeFromDnsInsteadOfList() {
         assertThat(load(Map.of("millrace.cluster.seeds-dns", "millrace.test:9192", "millrace.broker-id", "4"))
                         .cluster()
                         .seedsDns())
@@ -56,11 +56,11 @@ class SettingsLoaderTest {
                         Map.of("millrace.cluster.seeds-dns", "name:9192", "millrace.cluster.seeds", "a:9192")))
                 .singleElement()
                 .asString()
-                .contains("seeds-dns is set, and millrace.cluster.seeds too");
+                .contains("seeds-dns cannot be combined with millrace.cluster.seeds");
     }
 
     @Test
-    void theAdvertisedHostIsTheOneThatIsListenedOnUnlessGiven() {
+    void advertisedHostDefaultsToListenHost() {
         assertThat(load(Map.of("millrace.http.host", "127.0.0.9")).http().advertised())
                 .isEqualTo(new HostPort("127.0.0.9", 9192));
 
@@ -80,7 +80,7 @@ class SettingsLoaderTest {
         "http.advertised-host, 0.0.0.0, http.advertised-host",
         "cluster.host, 0.0.0.0, cluster.bind-host"
     })
-    void anAddressThatNobodyCanConnectToIsNotToldToOthers(String key, String value, String whatToSet) {
+    void wildcardAddressCannotBeAdvertised(String key, String value, String whatToSet) {
         assertThat(problems(Optional.empty(), Map.of(), Map.of("millrace." + key, value)))
                 .singleElement()
                 .asString()
@@ -88,13 +88,13 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void aBrokerHasARackOnlyIfItsOperatorSaysSo() {
+    void placementAndReassignmentSettingsHaveDefaultsAndOverrides() {
         assertThat(load(Map.of()).rack()).isEmpty();
         assertThat(load(Map.of("millrace.rack", "zone-a")).rack()).contains("zone-a");
         assertThat(load(Map.of()).capacity()).isEqualTo(1);
         assertThat(load(Map.of("millrace.capacity-percent", "250")).capacity()).isEqualTo(2.5);
         assertThat(load(Map.of()).moveBytesPerSecond()).isEqualTo(50 << 20);
-        assertThat(load(Map.of("millrace.move-throttle", "0")).moveBytesPerSecond())
+        assertThat(load(Map.of("millrace.reassignment.throttle", "0")).moveBytesPerSecond())
                 .isZero();
         assertThat(load(Map.of()).moves().balanced()).isFalse();
         assertThat(load(Map.of("millrace.replica-rebalance", "auto")).moves().balanced())
@@ -102,7 +102,7 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void leadersAreBalancedUnlessTheOperatorSaysNo() {
+    void leaderBalancingIsEnabledByDefault() {
         assertThat(load(Map.of()).leaders().balancer()).contains(BalancerSettings.DEFAULT);
         assertThat(load(Map.of("millrace.leader-balance.threshold-percent", "20"))
                         .leaders()
@@ -138,13 +138,13 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void everySettingHasAVariableOfItsOwn() {
+    void settingKeyMapsToEnvironmentVariable() {
         assertThat(SettingsLoader.variableOf("millrace.cluster.metadata-voters"))
                 .isEqualTo("MILLRACE_CLUSTER_METADATA_VOTERS");
     }
 
     @Test
-    void listsAreReadFromTextWithOrWithoutBrackets() {
+    void listsAreParsedWithOrWithoutBrackets() {
         Map<String, String> environment = Map.of(
                 "MILLRACE_CLUSTER_SEEDS", "a:1, [::1]:2",
                 "MILLRACE_CLUSTER_METADATA_VOTERS", "[1, 2, 3]");
@@ -156,7 +156,7 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void aBrokerMayListenElsewhereThanWhereOthersReachIt() {
+    void bindAddressMayDifferFromClusterAddress() {
         assertThat(load(Map.of()).cluster().bind()).isEqualTo(new HostPort("127.0.0.1", 2551));
         BrokerSettings settings =
                 load(Map.of("millrace.cluster.bind-host", "0.0.0.0", "millrace.cluster.bind-port", "7000"));
@@ -167,7 +167,7 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void allMistakesAreReportedAtOnceWithWhereTheyAre(@TempDir Path directory) throws IOException {
+    void allErrorsAreReportedTogetherWithOrigins(@TempDir Path directory) throws IOException {
         Path file = write(
                 directory,
                 """
@@ -198,7 +198,7 @@ class SettingsLoaderTest {
         "millrace.log-fiel, millrace.log-file",
         "millrace.heartbeat-interval, millrace.raft.heartbeat-interval",
     })
-    void anUnknownKeyIsRefusedWithTheNearestOne(String given, String meant) {
+    void unknownKeyIsRejectedWithSuggestion(String given, String meant) {
         assertThat(problems(Optional.empty(), Map.of(), Map.of(given, "1")))
                 .singleElement()
                 .asString()
@@ -206,7 +206,7 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void unknownVariablesOfOursAreRefusedAndOthersIgnored() {
+    void unknownMillraceVariablesAreRejectedAndOthersIgnored() {
         assertThat(problems(
                         Optional.empty(),
                         Map.of(
@@ -226,17 +226,17 @@ class SettingsLoaderTest {
 
     @ParameterizedTest
     @CsvSource({
-        "moves-per-broker, 0",
+        "reassignment.max-per-broker, 0",
         "replica-replacement-delay, 0 s",
         "leader-balance.threshold-percent, 0",
-        "leader-balance.moves-per-cycle, 0",
+        "leader-balance.transfers-per-cycle, 0",
         "client.routers, 257",
     })
-    void aValueOutOfItsRangeIsOneMistake(String key, String value) {
+    void valueOutOfRangeProducesOneError(String key, String value) {
         assertThat(problems(Optional.empty(), Map.of(), Map.of("millrace." + key, value)))
                 .singleElement()
                 .asString()
-                .contains("millrace." + key, "not between");
+                .contains("millrace." + key, "must be between");
     }
 
     @ParameterizedTest
@@ -246,7 +246,7 @@ class SettingsLoaderTest {
         "compression.threshold, 65 MiB",
         "deduplication, sometimes",
     })
-    void anInvalidTopicDefaultIsRejected(String key, String value) {
+    void invalidTopicDefaultIsRejected(String key, String value) {
         assertThat(problems(Optional.empty(), Map.of(), Map.of("millrace." + key, value)))
                 .singleElement()
                 .asString()
@@ -273,13 +273,13 @@ class SettingsLoaderTest {
         "millrace.cluster.metadata-voters, '1,1,2', twice",
         "millrace.broker-id, 2, metadata-voters",
     })
-    void settingsThatContradictEachOtherAreRefused(String key, String value, String about) {
+    void conflictingSettingsAreRejected(String key, String value, String about) {
         assertThat(problems(Optional.empty(), Map.of(), Map.of(key, value)))
                 .anySatisfy(problem -> assertThat(problem).contains(about));
     }
 
     @Test
-    void aFileThatIsNotThereOrNotHoconIsAMistake(@TempDir Path directory) throws IOException {
+    void missingOrMalformedFileIsAnError(@TempDir Path directory) throws IOException {
         assertThat(problems(Optional.of(directory.resolve("no.conf")), Map.of(), Map.of()))
                 .singleElement()
                 .asString()
@@ -289,7 +289,7 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void settingsWithoutTheirSectionAreFoundInAFileToo(@TempDir Path directory) throws IOException {
+    void settingOutsideItsSectionInFileIsRejectedWithSuggestion(@TempDir Path directory) throws IOException {
         assertThat(problems(Optional.of(write(directory, "broker-id = 2")), Map.of(), Map.of()))
                 .singleElement()
                 .asString()
@@ -297,7 +297,7 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void whatMillraceNeedsOfAkkaWinsOverTheLibrariesAndLosesToTheOperator() {
+    void akkaDefaultsOfMillraceOverrideLibrariesButNotOperator() {
         Config akka = load(Map.of()).akka();
 
         assertThat(akka.getString("akka.persistence.journal.plugin")).isEqualTo("millrace.journal");
@@ -311,7 +311,7 @@ class SettingsLoaderTest {
     }
 
     @Test
-    void systemPropertiesOfOursAreTaken() {
+    void millraceSystemPropertiesAreUsed() {
         Properties properties = new Properties();
         properties.setProperty("millrace.broker-id", "4");
         properties.setProperty("java.version", "17");

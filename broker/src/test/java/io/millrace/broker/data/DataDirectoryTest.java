@@ -50,7 +50,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void onlyANewerMembershipReplacesTheStoredOne() {
+    void onlyNewerMembershipReplacesStoredOne() {
         try (DataDirectory directory = open(root, 1, "c")) {
             directory.bind(CLUSTER);
             directory.updateMembers(members(9, 1, 2, 4));
@@ -62,7 +62,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void votersThatContradictTheClusterAreRefused() {
+    void votersThatConflictWithClusterAreRefused() {
         DataDirectory.open(settings(root, 1, "c", "1")).close();
         try (DataDirectory directory = DataDirectory.open(settings(root, 1, "c", "9"))) { // not bound yet
             directory.bind(CLUSTER);
@@ -79,7 +79,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void aDirectoryKeepsItsIdentity() {
+    void directoryKeepsItsIdentityAcrossRestarts() {
         String id;
         try (DataDirectory first = open(root.resolve("new/data"), 1, "c")) {
             id = first.directoryId();
@@ -97,7 +97,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void aDirectoryInUseIsRefusedWithTheProcessThatUsesIt() {
+    void lockedDirectoryIsRefusedWithOwnerPid() {
         try (DataDirectory held = open(root, 1, "c")) {
             assertThatThrownBy(() -> open(root, 1, "c"))
                     .isInstanceOf(RefusedException.class)
@@ -108,7 +108,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void anotherProcessIsRefusedToo() throws Exception {
+    void lockExcludesOtherProcesses() throws Exception {
         try (DataDirectory held = open(root, 1, "c")) {
             Process other = new ProcessBuilder(
                             Path.of(System.getProperty("java.home"), "bin", "java")
@@ -148,7 +148,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void aDamagedOrNewerStampIsRefusedAndLeftAsItIs() throws IOException {
+    void corruptOrUnsupportedMetadataFileIsRefusedAndUnchanged() throws IOException {
         open(root, 1, "c").close();
         Path stamp = root.resolve("broker.json");
         String good = Files.readString(stamp);
@@ -166,7 +166,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void aRefusedDirectoryIsNotLeftLocked() {
+    void refusedDirectoryIsNotLeftLocked() {
         open(root, 1, "c").close();
         assertThatThrownBy(() -> open(root, 2, "c")).isInstanceOf(InvalidSettingsException.class);
 
@@ -174,7 +174,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void aFileInItsPlaceIsSaidPlainly() throws IOException {
+    void fileInPlaceOfDirectoryIsReported() throws IOException {
         Path file = Files.writeString(root.resolve("file"), "");
 
         assertThatThrownBy(() -> open(file, 1, "c"))

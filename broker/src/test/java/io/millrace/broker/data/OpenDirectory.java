@@ -2,7 +2,7 @@ package io.millrace.broker.data;
 
 import java.nio.file.Path;
 
-/** Another process: opens a data directory and says how that went. */
+/** A helper process that opens a data directory and prints the result. */
 final class OpenDirectory {
     private OpenDirectory() {}
 

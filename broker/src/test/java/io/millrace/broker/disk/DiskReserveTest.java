@@ -11,7 +11,7 @@ class DiskReserveTest {
 
     private List<DiskSpace> through(long... freeBytes) {
         DiskSpace[] states = new DiskSpace[freeBytes.length];
-        DiskSpace state = DiskSpace.AMPLE;
+        DiskSpace state = DiskSpace.NORMAL;
         for (int i = 0; i < freeBytes.length; i++) {
             state = reserve.after(state, freeBytes[i]);
             states[i] = state;
@@ -20,24 +20,24 @@ class DiskReserveTest {
     }
 
     @Test
-    void belowTheReserveLeadersStopAndBelowHalfOfItFollowersToo() {
+    void spaceIsLowBelowReserveAndExhaustedBelowHalf() {
         assertThat(through(800, 799, 400, 399))
-                .containsExactly(DiskSpace.AMPLE, DiskSpace.LOW, DiskSpace.LOW, DiskSpace.EXHAUSTED);
+                .containsExactly(DiskSpace.NORMAL, DiskSpace.LOW, DiskSpace.LOW, DiskSpace.EXHAUSTED);
     }
 
     @Test
-    void aDiskThatFillsAtOnceIsExhaustedAtOnceAndOneThatIsEmptiedIsAmple() {
-        assertThat(through(0, 900)).containsExactly(DiskSpace.EXHAUSTED, DiskSpace.AMPLE);
+    void stateCanSkipLowInBothDirections() {
+        assertThat(through(0, 900)).containsExactly(DiskSpace.EXHAUSTED, DiskSpace.NORMAL);
     }
 
     @Test
-    void theWayBackTakesAnEighthMore() {
-        assertThat(through(799, 899, 900)).containsExactly(DiskSpace.LOW, DiskSpace.LOW, DiskSpace.AMPLE);
+    void recoveryNeedsAnExtraEighthOfReserve() {
+        assertThat(through(799, 899, 900)).containsExactly(DiskSpace.LOW, DiskSpace.LOW, DiskSpace.NORMAL);
         assertThat(through(399, 499, 500)).containsExactly(DiskSpace.EXHAUSTED, DiskSpace.EXHAUSTED, DiskSpace.LOW);
     }
 
     @Test
-    void withoutAReserveThereIsAlwaysRoom() {
-        assertThat(new DiskReserve(0).after(DiskSpace.AMPLE, 0)).isEqualTo(DiskSpace.AMPLE);
+    void spaceIsAlwaysAmpleWithoutReserve() {
+        assertThat(new DiskReserve(0).after(DiskSpace.NORMAL, 0)).isEqualTo(DiskSpace.NORMAL);
     }
 }

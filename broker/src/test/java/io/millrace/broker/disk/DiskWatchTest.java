@@ -54,7 +54,7 @@ class DiskWatchTest {
                         },
                         report));
         look();
-        awaitSpace(DiskSpace.AMPLE);
+        awaitSpace(DiskSpace.NORMAL);
         LoggingTestKit.error("The disk is nearly full").withOccurrences(1).expect(KIT.system(), () -> {
             free.set(700);
             look();
@@ -70,17 +70,17 @@ class DiskWatchTest {
             awaitSpace(DiskSpace.EXHAUSTED);
             return null;
         });
-        LoggingTestKit.warn("Cannot tell").withOccurrences(1).expect(KIT.system(), () -> {
+        LoggingTestKit.warn("Cannot determine").withOccurrences(1).expect(KIT.system(), () -> {
             free.set(-1);
             look();
             look();
             return null;
         });
         assertThat(report.space()).isEqualTo(DiskSpace.EXHAUSTED);
-        LoggingTestKit.info("The disk has room again").expect(KIT.system(), () -> {
+        LoggingTestKit.info("The disk has enough free space again").expect(KIT.system(), () -> {
             free.set(1_000);
             look();
-            awaitSpace(DiskSpace.AMPLE);
+            awaitSpace(DiskSpace.NORMAL);
             return null;
         });
     }

@@ -35,7 +35,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** The topic of groups is made when it is needed for the first time, perhaps for several requests at once. */
+/** Tests the creation of the groups topic on first use, possibly by several concurrent requests. */
 class FirstUseOfGroupsTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
@@ -84,13 +84,13 @@ class FirstUseOfGroupsTest {
         ControllerCommand.CreateTopic asked = controller.expectMessageClass(ControllerCommand.CreateTopic.class);
         assertThat(asked.name()).isEqualTo(TopicName.GROUPS);
         assertThat(asked.replicationFactor())
-                .as("though no broker has registered yet")
+                .as("even though no broker has registered yet")
                 .isEqualTo(3);
         return asked;
     }
 
     @Test
-    void ofTwoFirstRequestsBothReachTheCoordinatorThoughOneOnlyMadeItsTopic() {
+    void concurrentFirstRequestsBothReachCoordinator() {
         CompletableFuture<GroupReply.OffsetsCommitted> first = commit();
         CompletableFuture<GroupReply.OffsetsCommitted> second = commit();
         ControllerCommand.CreateTopic made = creation();
@@ -99,13 +99,13 @@ class FirstUseOfGroupsTest {
         made.replyTo().tell(new ControllerReply.TopicCreated(TOPIC, 1));
         tooLate.replyTo().tell(new ControllerReply.TopicExists(TOPIC.name()));
 
-        router.receiveSeveralMessages(2); // requests to a partition of it
+        router.receiveSeveralMessages(2); // requests to a partition of the groups topic
         assertThat(first).isNotDone();
         assertThat(second).isNotDone();
     }
 
     @Test
-    void aBrokerThatHasNotHeardOfTheTopicYetAsksForPatience() {
+    void brokerWithStaleMetadataReportsCoordinatorUnavailable() {
         CompletableFuture<GroupReply.OffsetsCommitted> commit = commit();
         creation().replyTo().tell(new ControllerReply.TopicExists(TOPIC.name()));
 
@@ -115,7 +115,7 @@ class FirstUseOfGroupsTest {
     }
 
     @Test
-    void whoOnlyLooksMakesNoTopic() {
+    void readOnlyRequestDoesNotCreateTopic() {
         assertThatThrownBy(groups.ask(
                                 "readers",
                                 new GroupCommand.Describe("readers"),

@@ -45,7 +45,7 @@ import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
 
-/** A coordinator in front of a partition that the test plays, on a clock that the test moves. */
+/** Tests a coordinator with a probe as its partition and a manual clock. */
 class GroupCoordinatorTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             ManualTime.config().withFallback(ConfigFactory.parseString("akka.actor.provider = local")));
@@ -95,7 +95,7 @@ class GroupCoordinatorTest {
                 ready::incrementAndGet));
     }
 
-    /** Starts on an empty log. */
+    /** Starts the coordinator on an empty log. */
     private void startEmpty() {
         start();
         PartitionCommand.GetOffsets asked = partition.expectMessageClass(PartitionCommand.GetOffsets.class);
@@ -159,7 +159,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void nobodyHearsOfAnythingBeforeItIsCommitted() {
+    void responsesWaitForCommit() {
         startEmpty();
         long joins = ask(joining("a"), 0);
         PartitionCommand.Produce write = written();
@@ -174,7 +174,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void itsLogTellsTheTermAndOfWhichReplica() {
+    void logLineIncludesTermAndReplica() {
         ListAppender<ILoggingEvent> lines = new ListAppender<>();
         lines.start();
         Logger logger = (Logger) LoggerFactory.getLogger(GroupCoordinator.class);
@@ -190,7 +190,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void whatIsDecidedDuringAWriteIsWrittenTogether() {
+    void decisionsDuringWriteAreBatched() {
         startEmpty();
         long first = ask(commit(1), 0);
         PartitionCommand.Produce write = written();
@@ -210,9 +210,9 @@ class GroupCoordinatorTest {
         }
     }
 
-    /** When a topic goes, all groups that read it change at once: more than brokers may send each other in one piece. */
+    /** A topic deletion changes all subscribed groups at once, which may exceed the replication message limit. */
     @Test
-    void whatConcernsManyGroupsIsWrittenInPieces() {
+    void changeToManyGroupsIsSplitIntoSeveralWrites() {
         checkpointBytes = 1 << 30;
         int partitions = 1_000;
         TreeMap<String, TopicMetadata> topics = new TreeMap<>();
@@ -240,7 +240,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void aNewCoordinatorKnowsWhatTheLogHas() {
+    void newCoordinatorLoadsStateFromLog() {
         startEmpty();
         long request = ask(commit(5), 0);
         Payload log = written().batches();
@@ -253,7 +253,7 @@ class GroupCoordinatorTest {
         asked.replyTo().tell(new PartitionReply.Offsets(asked.requestId(), 100, 102, Optional.empty()));
         PartitionCommand.Fetch fetch = partition.expectMessageClass(PartitionCommand.Fetch.class);
         assertThat(fetch.offset()).isEqualTo(100);
-        // Not before it has read all.
+        // Requests are rejected until the whole log is loaded.
         ask(new GroupCommand.ListGroups(), 0);
         client.expectMessageClass(PartitionReply.NotLeader.class);
         assertThat(ready).hasValue(1);
@@ -266,7 +266,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void aHeartbeatWaitsForNewsAndNoLongerThanItsInterval() {
+    void heartbeatIsDelayedUntilChangeOrHeartbeatInterval() {
         startEmpty();
         GroupReply.Assigned a = join("a");
         long waits = ask(beat("a", a), 60_000);
@@ -285,7 +285,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void ofTwoHeartbeatsOfOneMemberTheLaterWaits() {
+    void newerHeartbeatReplacesDelayedOne() {
         startEmpty();
         GroupReply.Assigned a = join("a");
         long first = ask(beat("a", a), 60_000);
@@ -296,9 +296,12 @@ class GroupCoordinatorTest {
         answer(second, GroupReply.Assigned.class);
     }
 
-    /** Its client would take the refusal for one of all, drop everything and join anew; nobody would read until the old session ends. */
+    /**
+     * If the delayed heartbeat were rejected too, the client would drop its partitions and rejoin. They would then go
+     * unread until the old session expired.
+     */
     @Test
-    void aLateHeartbeatIsRefusedAloneAndTheOneThatWaitsGoesOnWaiting() {
+    void staleHeartbeatIsRejectedWithoutAffectingDelayedOne() {
         startEmpty();
         GroupReply.Assigned a = join("a");
         long joins = ask(joining("b"), 0);
@@ -306,7 +309,7 @@ class GroupCoordinatorTest {
         answer(joins, GroupReply.Assigned.class);
         long news = ask(beat("a", a), 0);
         GroupReply.Assigned half = answer(news, GroupReply.Assigned.class);
-        long waits = ask(beat("a", half), 60_000); // it has let go
+        long waits = ask(beat("a", half), 60_000); // confirms the revocation
         commit(written(), 5);
         client.expectNoMessage(Duration.ZERO);
 
@@ -318,7 +321,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void aMemberThatIsSilentForItsSessionIsRemoved() {
+    void memberIsRemovedWhenSessionExpires() {
         startEmpty();
         GroupReply.Assigned a = join("a");
         pass(SESSION - 1);
@@ -331,7 +334,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void whoeverIsDeposedWritesNothingAndTellsNothing() {
+    void deposedCoordinatorStopsAndReportsUnknownOutcome() {
         startEmpty();
         long joins = ask(joining("a"), 0);
         PartitionCommand.Produce write = written();
@@ -342,13 +345,14 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void aFullDiskIsToldAndWhatWasNotWrittenIsForgotten() {
+    void fullDiskIsReportedAndUnwrittenStateIsDiscarded() {
         startEmpty();
         long commits = ask(commit(5), 0);
         PartitionCommand.Produce write = written();
         write.replyTo().tell(new PartitionReply.DiskFull(write.requestId()));
         client.expectMessage(new PartitionReply.DiskFull(commits));
-        CaughtUpView.change(view, ClusterMetadata.EMPTY); // no reason to go on with what it knows
+        // a metadata change must not resume serving with the old state
+        CaughtUpView.change(view, ClusterMetadata.EMPTY);
         ask(new GroupCommand.FetchOffsets("standalone", "", 0), 0);
         client.expectMessageClass(PartitionReply.NotLeader.class);
         CaughtUpView.change(view, metadata());
@@ -360,9 +364,12 @@ class GroupCoordinatorTest {
         assertThat(answer(asks, GroupReply.Offsets.class).offsets()).isEmpty();
     }
 
-    /** For want of open files, say: the partition goes on, and nobody would begin another coordinator. */
+    /**
+     * After a temporary failure, such as too many open files, the partition stays leader and no new coordinator is
+     * started.
+     */
     @Test
-    void aReadThatFailsIsRepeated() {
+    void failedReadIsRetried() {
         start();
         PartitionCommand.GetOffsets asked = partition.expectMessageClass(PartitionCommand.GetOffsets.class);
         asked.replyTo().tell(new PartitionReply.ReplicaFailed(asked.requestId(), "too many open files"));
@@ -378,8 +385,8 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void afterACheckpointTheLogBeforeItIsTrimmed() {
-        checkpointBytes = 1; // after each write
+    void logPrefixIsTruncatedAfterCheckpoint() {
+        checkpointBytes = 1; // checkpoint after each write
         startEmpty();
         long request = ask(commit(5), 0);
         commit(written(), 40);
@@ -393,7 +400,7 @@ class GroupCoordinatorTest {
     }
 
     @Test
-    void whatIsNotForItGoesOnToThePartition() {
+    void otherCommandsAreForwardedToPartition() {
         startEmpty();
         PartitionCommand.Fetch fetch = new PartitionCommand.Fetch(1, 0, 1, 1, 0, client.ref());
         coordinator.tell(fetch);

@@ -53,13 +53,13 @@ class GroupLagsTest {
     }
 
     @Test
-    void whatWasSeenLastIsToldAtOnceAndLookedAtAgainWhenItIsOld() {
-        assertThat(looks).as("nobody has asked").isEmpty();
+    void returnsCachedResultAndRefreshesWhenStale() {
+        assertThat(looks).as("no refresh before the first call").isEmpty();
         assertThat(lags.latest()).isEmpty();
         looks.get(0).complete(List.of("readers"));
         nowMillis = 60_000;
         assertThat(lags.latest()).isEmpty();
-        assertThat(looks).as("one look at a time").hasSize(1);
+        assertThat(looks).as("one refresh at a time").hasSize(1);
         describe("readers", partition("orders", 0, 3, 10));
         assertThat(lags.latest()).containsExactly(Map.entry(new GroupTopic("readers", "orders"), 7L));
         assertThat(looks).hasSize(1);
@@ -72,7 +72,7 @@ class GroupLagsTest {
     }
 
     @Test
-    void partitionsAreAddedUpAndATopicIsLeftOutWhileALeaderSaysNothing() {
+    void sumsPartitionsAndOmitsTopicWithUnknownEndOffset() {
         lags.latest();
         looks.get(0).complete(List.of("a", "gone", "b"));
         describe(
@@ -91,7 +91,7 @@ class GroupLagsTest {
     }
 
     @Test
-    void whatCouldNotBeSeenIsNotForgottenAndLookedAtAgain() {
+    void failedRefreshKeepsOldResultAndIsRetried() {
         lags.latest();
         looks.get(0).complete(List.of("a"));
         describe("a", partition("orders", 0, 3, 10));

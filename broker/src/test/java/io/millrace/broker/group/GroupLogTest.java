@@ -14,9 +14,9 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class GroupLogTest {
-    /** One entry has to fit into what brokers tell each other in one piece. */
+    /** A log entry must fit into one replication message. */
     @Test
-    void whatALargeGroupDecidesAtOnceTakesLittleRoom() {
+    void largeDecisionIsCompressed() {
         String name = "a-group-with-a-name-of-some-length".repeat(5);
         List<Bytes> facts = IntStream.range(0, 30_000)
                 .mapToObj(i -> GroupJson.encode(new Fact.GroupGone(name + i)))

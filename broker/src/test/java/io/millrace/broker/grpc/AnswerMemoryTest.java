@@ -17,7 +17,7 @@ class AnswerMemoryTest {
 
     private final AnswerMemory memory = new AnswerMemory(() -> BYTES_MAX);
 
-    /** Answers that nobody takes. */
+    /** Reserves responses that are never sent, until the connection is at its limit. */
     private long takeAllThereIs(String connection) {
         AnswerMemory.Account account = memory.open(connection);
         long taken = 0;
@@ -32,7 +32,7 @@ class AnswerMemoryTest {
     }
 
     @Test
-    void thoseThatTakeNothingLeaveRoomForTheNext() {
+    void stalledConnectionsLeaveMemoryForNewOnes() {
         for (int connections = 1; connections <= 20; connections++) {
             long free = BYTES_MAX - memory.bytes();
             assertThat(takeAllThereIs("connection " + connections)).isBetween(free / 10, free / 8);
@@ -41,14 +41,14 @@ class AnswerMemoryTest {
     }
 
     @Test
-    void whoHoldsNothingMayHaveAnAnswerAsLongAsThereIsAnyRoom() {
+    void idleConnectionMayUseAllFreeMemoryForOneResponse() {
         memory.open("a").room().fill(BYTES_MAX - 2 * MIB);
         memory.open("b").room().fill(2 * MIB);
         assertThatThrownBy(() -> memory.open("c").room().fill(1)).isInstanceOf(FailureException.class);
     }
 
     @Test
-    void answersGetSmallerBeforeTheyAreRefused() {
+    void reservationsShrinkBeforeTheyAreRejected() {
         AnswerMemory.Account account = memory.open("a");
         List<Integer> granted = IntStream.range(0, 20)
                 .map(i -> account.room().reserve(MIB))
@@ -59,7 +59,7 @@ class AnswerMemoryTest {
     }
 
     @Test
-    void whatIsCompleteTakesWhatItHasAndNothingWhenItIsGone() {
+    void reservationIsResizedToActualSizeAndReleased() {
         AnswerMemory.Account account = memory.open("a");
         AnswerMemory.Room room = account.room();
         room.reserve(MIB);
@@ -67,7 +67,7 @@ class AnswerMemoryTest {
         assertThat(memory.bytes()).isEqualTo(1_000);
         room.fill(3 * MIB);
         assertThat(memory.bytes()).isEqualTo(3 * MIB);
-        room.fill(BYTES_MAX / 2); // its connection has nothing else
+        room.fill(BYTES_MAX / 2); // its connection holds nothing else
         assertThatThrownBy(() -> room.fill(BYTES_MAX + 1)).isInstanceOf(FailureException.class);
         AnswerMemory.Room another = account.room();
         assertThatThrownBy(() -> another.fill(BYTES_MAX / 4)).isInstanceOf(FailureException.class);
@@ -77,7 +77,7 @@ class AnswerMemoryTest {
     }
 
     @Test
-    void whenACallEndsNothingIsHeldForItAndNothingComesAfterwards() {
+    void closedAccountReleasesMemoryAndIgnoresLaterReservations() {
         AnswerMemory.Account ended = memory.open("a");
         AnswerMemory.Room read = ended.room();
         read.reserve(MIB);
@@ -95,7 +95,7 @@ class AnswerMemoryTest {
     }
 
     @Test
-    void whateverHappensTheSumIsThatOfWhatIsHeld() {
+    void totalMatchesReservationsUnderRandomOperations() {
         for (int seed = 0; seed < 50; seed++) {
             Random random = new Random(seed);
             List<AnswerMemory.Account> accounts = IntStream.range(0, 5)

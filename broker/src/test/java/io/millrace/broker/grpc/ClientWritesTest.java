@@ -15,7 +15,7 @@ import io.millrace.partition.raft.Payload;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Of a partition that never answers. */
+/** Tests writes to a partition that never responds. */
 class ClientWritesTest {
     private final TestInbox<RequestRouter.Command> router = TestInbox.create();
     private final PartitionGateway gateway =
@@ -33,7 +33,7 @@ class ClientWritesTest {
     }
 
     @Test
-    void whatWaitsTakesTheRoomOfItsConnectionAndOfNoOtherEvenWhenItsCallHasEnded() {
+    void pendingWritesCountAgainstOwnConnectionEvenAfterCallEnds() {
         ClientWrites first = callOf("greedy");
         ClientWrites second = callOf("greedy");
         send(first, 60);

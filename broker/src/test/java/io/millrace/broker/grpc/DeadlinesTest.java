@@ -18,24 +18,24 @@ class DeadlinesTest {
 
     @ParameterizedTest
     @CsvSource({"1H,3600000", "2M,120000", "3S,3000", "4m,4", "5000u,5", "6000000n,6", "99999999H,359999996400000"})
-    void theUnitsOfTheProtocolAreUnderstood(String text, long millis) {
+    void allProtocolUnitsAreParsed(String text, long millis) {
         assertThat(Deadlines.parseMillis(text)).contains(millis);
     }
 
     @ParameterizedTest
     @CsvSource({"5", "S", "5s", "-5S", "123456789S", "5 S"})
-    void anythingElseCountsAsNone(String text) {
+    void malformedTimeoutIsIgnored(String text) {
         assertThat(Deadlines.parseMillis(text)).isEmpty();
     }
 
     @Test
-    void theAnswerComesALittleBeforeTheClientGivesUp() {
+    void timeoutIsSlightlyShorterThanClientDeadline() {
         assertThat(deadlines.timeoutMillis(call("1000m"))).isEqualTo(900);
         assertThat(deadlines.timeoutMillis(call("30S"))).isEqualTo(29_800);
     }
 
     @Test
-    void aCallWithoutADeadlineHasTheUsualOneAndNoneHasMoreThanTheMost() {
+    void missingDeadlineUsesDefaultAndLongOneIsCapped() {
         Metadata none = new MetadataBuilder().build();
 
         assertThat(deadlines.timeoutMillis(none)).isEqualTo(10_000);

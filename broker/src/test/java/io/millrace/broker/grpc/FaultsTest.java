@@ -35,17 +35,17 @@ class FaultsTest {
     }
 
     @Test
-    void aClientThatCancelsItsCallIsNoFault() {
+    void cancelledCallIsNotLoggedOrCounted() {
         LoggingTestKit.empty().withLogLevel(Level.ERROR).withOccurrences(0).expect(KIT.system(), () -> {
             assertThat(told(new PeerClosedStreamException(7, "CANCEL", 8))).isEqualTo(Status.Code.CANCELLED);
             assertThat(told(new StreamTcpException("Connection reset"))).isEqualTo(Status.Code.CANCELLED);
-            new Faults(reason -> fail("it is counted")).failureOf(new CancellationException());
+            new Faults(reason -> fail("a cancellation must not be counted")).failureOf(new CancellationException());
             return null;
         });
     }
 
     @Test
-    void whatNobodyExpectedIsLoggedWithTheNumberThatTheClientIsTold() {
+    void unexpectedExceptionIsLoggedAsIncident() {
         LoggingTestKit.error("Incident").withOccurrences(1).expect(KIT.system(), () -> {
             assertThat(told(new IllegalStateException("oops"))).isEqualTo(Status.Code.INTERNAL);
             return null;

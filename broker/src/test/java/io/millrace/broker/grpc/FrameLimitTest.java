@@ -39,7 +39,7 @@ class FrameLimitTest {
     }
 
     @Test
-    void framesPassUnchangedHoweverTheyAreCut() {
+    void framesPassUnchangedHoweverTheyAreSplit() {
         for (int i = 0; i < 200; i++) {
             ByteString frames = frame(0, bytes(random.nextInt(LIMIT + 1)))
                     .concat(frame(0, bytes(0)))
@@ -50,7 +50,7 @@ class FrameLimitTest {
     }
 
     @Test
-    void compressedFramesAreUnpackedHoweverTheyAreCut() throws IOException {
+    void compressedFramesAreInflatedHoweverTheyAreSplit() throws IOException {
         byte[] first = bytes(LIMIT);
         byte[] second = bytes(10);
         ByteString sent = frame(1, gzip(first)).concat(frame(0, second)).concat(frame(1, gzip(second)));
@@ -66,7 +66,7 @@ class FrameLimitTest {
     }
 
     @Test
-    void aFrameOverTheLimitIsRefusedByItsHeader() {
+    void oversizedFrameIsRejectedByHeader() {
         ByteString header = frame(0, bytes(LIMIT + 1)).take(5);
 
         assertTooLarge(request(List.of(header), false), LIMIT + 1);
@@ -82,7 +82,7 @@ class FrameLimitTest {
     }
 
     @Test
-    void aFrameThatUnpacksToTooMuchIsRefused() throws IOException {
+    void frameThatInflatesBeyondLimitIsRejected() throws IOException {
         ByteString bomb = frame(1, gzip(new byte[100_000]));
         assertThat(bomb.size()).isLessThan(LIMIT);
 
@@ -91,13 +91,13 @@ class FrameLimitTest {
     }
 
     @Test
-    void whatIsNotGzipIsSaidToBeNot() {
+    void invalidGzipIsRejected() {
         assertThatThrownBy(() -> read(request(List.of(frame(1, bytes(20))), true)))
                 .satisfies(thrown -> assertThat(failureIn(thrown)).isInstanceOf(Failure.InvalidRequest.class));
     }
 
     @Test
-    void aCallHoldsItsMessagesUntilItIsAnswered() throws IOException {
+    void callHoldsMessageMemoryUntilResponse() throws IOException {
         for (boolean compressed : new boolean[] {false, true}) {
             RequestMemory.Hold hold = memory.open("a");
             ByteString frame = compressed ? frame(1, gzip(new byte[600])) : frame(0, bytes(600));
@@ -110,7 +110,7 @@ class FrameLimitTest {
     }
 
     @Test
-    void aStreamThatIsAnsweredHoldsOnlyWhatIsNotComplete() {
+    void respondingStreamHoldsOnlyIncompleteMessages() {
         RequestMemory.Hold hold = memory.open("a");
         hold.answered();
         read(limit.applyTo(
@@ -120,7 +120,7 @@ class FrameLimitTest {
     }
 
     @Test
-    void aMessageThatEndsHalfwayLeavesNothing() {
+    void truncatedMessageReleasesItsMemory() {
         ByteString half = frame(0, bytes(600)).take(300);
         for (List<ByteString> chunks : List.of(cut(half), List.of(half))) {
             RequestMemory.Hold hold = memory.open("a");
@@ -130,9 +130,9 @@ class FrameLimitTest {
         }
     }
 
-    /** Nobody answers: what the broker has taken stays at the bound, however many push. */
+    /** No call gets a response, so the memory stays at its limit however many clients send. */
     @Test
-    void memoryStaysBoundedWithTwoHundredClientsPushingAtOnce() {
+    void memoryStaysBoundedWithTwoHundredConcurrentClients() {
         RequestMemory small = new RequestMemory(() -> 3 * 900, () -> 20 * 900);
         List<RequestMemory.Hold> taken = new ArrayList<>();
         int refused = 0;
@@ -192,7 +192,7 @@ class FrameLimitTest {
                 .join();
     }
 
-    /** In pieces of 1 to 300 bytes, and at least two. */
+    /** Splits the bytes into at least two chunks of 1 to 300 bytes. */
     private List<ByteString> cut(ByteString all) {
         List<ByteString> chunks = new ArrayList<>();
         ByteString rest = all;

@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class ManyFetchTest {
-    /** One question on its way. */
+    /** A single-partition fetch in flight. */
     private record Question(int partition, int minBytes, boolean waits, CompletableFuture<PartitionReply> answer) {
         void found(int bytes) {
             answer.complete(new PartitionReply.Fetched(1, LogSlice.of(Payload.wrap(new byte[bytes])), 0, 10));
@@ -63,7 +63,7 @@ class ManyFetchTest {
     }
 
     @Test
-    void allThatIsThereIsGivenTogether() {
+    void availableDataIsReturnedTogether() {
         ManyFetch fetch = fetch(3, 1, true);
         var outcomes = fetch.begin().toCompletableFuture();
         question(2, false).found(30);
@@ -75,7 +75,7 @@ class ManyFetchTest {
     }
 
     @Test
-    void ifThereIsNothingTheFirstThatGetsSomethingEndsTheWaitAndTheOthersAreLetGo() {
+    void firstPartitionWithDataEndsWaitAndCancelsOthers() {
         ManyFetch fetch = fetch(2, 1, true);
         var outcomes = fetch.begin().toCompletableFuture();
         question(0, false).found(0);
@@ -87,7 +87,7 @@ class ManyFetchTest {
     }
 
     @Test
-    void whoHasTooLittleIsAskedForMoreThanThat() {
+    void delayedFetchAsksForMoreThanPartitionReturned() {
         ManyFetch fetch = fetch(2, 100, true);
         var outcomes = fetch.begin().toCompletableFuture();
         question(0, false).found(40);
@@ -100,7 +100,7 @@ class ManyFetchTest {
     }
 
     @Test
-    void aWaitThatIsOverEndsItWithWhatThereIs() {
+    void expiredWaitReturnsAvailableData() {
         ManyFetch fetch = fetch(2, 100, true);
         var outcomes = fetch.begin().toCompletableFuture();
         question(0, false).found(40);
@@ -110,7 +110,7 @@ class ManyFetchTest {
     }
 
     @Test
-    void aFailureIsToldAtOnceWithWhatTheOthersHave() {
+    void errorIsReturnedWithoutWaitingForMinBytes() {
         ManyFetch fetch = fetch(2, 100, true);
         var outcomes = fetch.begin().toCompletableFuture();
         question(0, false).failed();
@@ -121,7 +121,7 @@ class ManyFetchTest {
     }
 
     @Test
-    void whoDoesNotAnswerKeepsNobodyWaitingForLong() {
+    void unresponsivePartitionIsSkipped() {
         ManyFetch fetch = fetch(3, 1, true);
         var outcomes = fetch.begin().toCompletableFuture();
         question(1, false).found(9);
@@ -134,7 +134,7 @@ class ManyFetchTest {
     }
 
     @Test
-    void whoeverMayNotWaitIsNotAskedTwice() {
+    void fetchWithoutWaitQueriesEachPartitionOnce() {
         ManyFetch fetch = fetch(2, 1, false);
         var outcomes = fetch.begin().toCompletableFuture();
         question(0, false).found(0);

@@ -13,9 +13,9 @@ import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaBalancer.Share;
 import io.millrace.protocol.v1.BrokerState;
-import io.millrace.protocol.v1.MovePlan;
+import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.Reassignment;
-import io.millrace.protocol.v1.ReplicaShare;
+import io.millrace.protocol.v1.ReplicaLoad;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -29,7 +29,7 @@ class MoveConversionsTest {
     private static final long TOPIC = 17;
 
     @Test
-    void aMoveThatNobodyLeadsSaysWhatItWaitsFor() {
+    void leaderlessReassignmentReportsBlockedReason() {
         ClusterMetadata moving = metadata()
                 .apply(
                         101,
@@ -40,15 +40,14 @@ class MoveConversionsTest {
                 .next();
 
         assertThat(MoveConversions.reassignments(moving, new LeaderView()).getReassignmentsList())
-                .extracting(Reassignment::getWaitsFor)
+                .extracting(Reassignment::getBlockedReason)
                 .containsExactly(
-                        "orders-0 has no leader: nothing moves until a majority of its replicas, on brokers [1, 2],"
-                                + " has elected one");
+                        "orders-0 has no leader: it cannot be reassigned until a majority of its replicas," + " on brokers [1, 2], elects one");
     }
 
     @Test
-    void aPlanTellsWhatEachBrokerHasBeforeAndAfter() {
-        MovePlan plan = MoveConversions.plan(new ControllerReply.MovePlan(
+    void planShowsEachBrokersLoadBeforeAndAfter() {
+        ReassignmentPlan plan = MoveConversions.plan(new ControllerReply.MovePlan(
                 List.of(),
                 new TreeMap<>(Map.of(1, new Share(2, 1, 30, 400, 1.5), 2, new Share(0, 0, 0, 0, 0.5))),
                 new TreeMap<>(Map.of(1, new Share(1, 1, 20, 300, 1), 2, new Share(1, 0, 10, 100, 1))),
@@ -62,39 +61,38 @@ class MoveConversionsTest {
         assertThat(plan.getReplicasAfterMap()).isEqualTo(Map.of(1, 1, 2, 1));
     }
 
-    private static ReplicaShare share(int broker, ReplicaShare.Held before, ReplicaShare.Held after) {
-        return ReplicaShare.newBuilder()
+    private static ReplicaLoad share(int broker, ReplicaLoad.Totals before, ReplicaLoad.Totals after) {
+        return ReplicaLoad.newBuilder()
                 .setBrokerId(broker)
                 .setBefore(before)
                 .setAfter(after)
                 .build();
     }
 
-    private static ReplicaShare.Held held(int replicas, int preferred, long in, long size, double carried) {
-        return ReplicaShare.Held.newBuilder()
+    private static ReplicaLoad.Totals held(int replicas, int preferred, long in, long size, double carried) {
+        return ReplicaLoad.Totals.newBuilder()
                 .setReplicas(replicas)
                 .setPreferredLeaders(preferred)
                 .setBytesInPerSecond(in)
                 .setSizeBytes(size)
-                .setCarried(carried)
+                .setRelativeLoad(carried)
                 .build();
     }
 
     @Test
-    void aDrainTellsWhatItWaitsFor() {
+    void drainReportsBlockedReason() {
         assertThat(MoveConversions.brokers(metadata(2), new LeaderView(), broker -> true)
                         .getBrokersList())
-                .extracting(BrokerState::getDraining, BrokerState::getWaitsFor)
+                .extracting(BrokerState::getDraining, BrokerState::getBlockedReason)
                 .containsExactly(
                         tuple(false, ""),
                         tuple(
                                 true,
-                                "orders-0 has no leader: nothing moves until a majority of its replicas, on brokers"
-                                        + " [1, 2], has elected one"),
+                                "orders-0 has no leader: it cannot be reassigned until a majority of its replicas," + " on brokers [1, 2], elects one"),
                         tuple(false, ""));
     }
 
-    /** Topic orders with one partition, on brokers 1 and 2 of three. */
+    /** Returns metadata with three brokers and the topic "orders", whose only partition is on brokers 1 and 2. */
     private static ClusterMetadata metadata(Integer... drained) {
         TreeMap<Integer, BrokerRegistration> brokers = new TreeMap<>();
         for (int broker = 1; broker <= 3; broker++) {

@@ -18,7 +18,7 @@ class RequestMemoryTest {
     private final RequestMemory memory = new RequestMemory(() -> 100, () -> 150);
 
     @Test
-    void aConnectionHasItsShareAndAllTogetherHaveTheirs() {
+    void perConnectionAndTotalLimitsAreEnforced() {
         RequestMemory.Hold first = memory.open("a");
         first.begins(60);
         first.completed();
@@ -36,7 +36,7 @@ class RequestMemoryTest {
     }
 
     @Test
-    void whatWasRefusedIsNotCounted() {
+    void rejectedMessageIsNotAccounted() {
         RequestMemory.Hold hold = memory.open("a");
         assertOverloaded(() -> hold.begins(101), 100);
         hold.ended();
@@ -46,7 +46,7 @@ class RequestMemoryTest {
     }
 
     @Test
-    void manyThreadsNeverPassTheBoundAndLeaveNothing() throws Exception {
+    void concurrentUseNeverExceedsLimitOrLeaks() throws Exception {
         ExecutorService clients = Executors.newFixedThreadPool(8);
         List<CompletableFuture<Void>> done = new ArrayList<>();
         for (int client = 0; client < 8; client++) {

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What {@code errors.proto} promises, row by row. */
+/** Tests the error contract in {@code errors.proto}, row by row. */
 class StatusesTest {
     private record Row(Failure failure, Code code, ErrorReason reason, boolean retry, Set<String> data) {}
 
@@ -259,7 +259,7 @@ class StatusesTest {
                         "topic",
                         "partition",
                         "problem"),
-                row(new Failure.DeadlinePassed(), Code.DEADLINE_EXCEEDED, ErrorReason.DEADLINE_PASSED, true),
+                row(new Failure.DeadlinePassed(), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
                 row(new Failure.UnknownGroup("g"), Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, false, "group"),
                 row(
                         new Failure.UnknownMember("g", "m"),
@@ -330,12 +330,12 @@ class StatusesTest {
                         false,
                         "group",
                         "limit"),
-                row(new Failure.InternalFault("a1"), Code.INTERNAL, ErrorReason.INTERNAL_FAULT, false, "incident"));
+                row(new Failure.InternalFault("a1"), Code.INTERNAL, ErrorReason.INTERNAL_ERROR, false, "incident"));
     }
 
     @ParameterizedTest
     @MethodSource("table")
-    void aFailureIsToldAsTheContractSays(Row row) throws InvalidProtocolBufferException {
+    void trailersMatchContract(Row row) throws InvalidProtocolBufferException {
         var trailers = Statuses.trailers(row.failure());
         com.google.rpc.Status details = com.google.rpc.Status.parseFrom(trailers.getMetadata()
                 .getBinary(Statuses.DETAILS_TRAILER)
@@ -355,7 +355,7 @@ class StatusesTest {
 
     @ParameterizedTest
     @MethodSource("table")
-    void insideAStreamTheSameIsSaid(Row row) {
+    void embeddedErrorMatchesContract(Row row) {
         Error error = Statuses.inStream(row.failure());
 
         assertThat(error.getStatusCode()).isEqualTo(row.code().value());
@@ -366,7 +366,7 @@ class StatusesTest {
     }
 
     @Test
-    void theFirstBadMessagesOfManyAreTold() {
+    void onlyFirstRejectionsAreListed() {
         TreeMap<Integer, Failure> bad = new TreeMap<>();
         for (int i = 0; i < 1_000; i++) {
             bad.put(3 * i, new Failure.CorruptBatch("x".repeat(100), i));
@@ -388,7 +388,7 @@ class StatusesTest {
     }
 
     @Test
-    void theTableHasEveryFailureAndEveryReason() {
+    void tableCoversEveryErrorAndReason() {
         Set<Class<?>> failures =
                 table().stream().map(row -> row.failure().getClass()).collect(Collectors.toSet());
         Set<ErrorReason> reasons = table().stream().map(Row::reason).collect(Collectors.toSet());

@@ -50,7 +50,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Streams over replicas that have a record for whoever asks, and count how often they are asked. */
+/** Tests subscriptions against fake replicas that have a record at every offset and count their requests. */
 class SubscriptionTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             ConfigFactory.parseString("akka.actor.provider = local").withFallback(ConfigFactory.load()));
@@ -64,7 +64,7 @@ class SubscriptionTest {
 
     private final AtomicIntegerArray asked = new AtomicIntegerArray(PARTITIONS);
     private volatile boolean someoneAnswers = true;
-    /** How many batches there are: one, or more each time that somebody waits for more. */
+    /** The number of batches in a response. It grows with each delayed fetch if {@code isWrittenTo} is set. */
     private final AtomicInteger batches = new AtomicInteger(1);
 
     private volatile boolean isWrittenTo;
@@ -117,7 +117,7 @@ class SubscriptionTest {
         return new TopicLookup(() -> metadata, readiness);
     }
 
-    /** One batch of one record at whichever offset is asked for. */
+    /** Responds with single-record batches that start at the requested offset. */
     private boolean answer(PartitionTarget target, PartitionCommand command) {
         if (!someoneAnswers) {
             return false;
@@ -146,7 +146,7 @@ class SubscriptionTest {
         assertThat(builder.tryAppend(42, null, Bytes.utf8("v" + offset), List.of()))
                 .isTrue();
         byte[] batch = builder.build(Compression.NONE).toByteArray();
-        ByteBuffer.wrap(batch).putLong(offset); // what a leader does
+        ByteBuffer.wrap(batch).putLong(offset); // assign the base offset, as a leader does
         return batch;
     }
 
@@ -164,7 +164,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void ofWhoTakesNothingOnePieceOfEachPartitionIsHeldAndNoMore() {
+    void stalledSubscriberBuffersOneChunkPerPartition() {
         TestSubscriber.Probe<SubscribeResponse> slow = subscribed(partition(0), partition(1), partition(2));
         TestSubscriber.Probe<SubscribeResponse> fast = subscribed(partition(3));
         for (int i = 0; i < 500; i++) {
@@ -194,9 +194,9 @@ class SubscriptionTest {
         return asked.get(0) + asked.get(1) + asked.get(2);
     }
 
-    /** Else an idle broker would soon refuse whoever waits for more while somebody writes a little at a time. */
+    /** Otherwise, with a slow producer, a waiting fetch would soon be rejected even on an idle broker. */
     @Test
-    void whoWaitsForMoreTakesRoomOnce() throws Exception {
+    void repeatedDelayedFetchReservesMemoryOnce() throws Exception {
         isWrittenTo = true;
         FetchRequest request = FetchRequest.newBuilder()
                 .addPartitions(FetchPartition.newBuilder().setTopic(TOPIC.name()))
@@ -214,7 +214,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void whereAStreamBeginsThatAsksForTheEndIsNotKnownUntilALeaderSaysSo() {
+    void latestStartOffsetIsUnknownWithoutLeader() {
         someoneAnswers = false;
         TestSubscriber.Probe<SubscribeResponse> stream = subscribed(partition(0).setEnd(SubscribePartition.End.LATEST));
         FetchedPartition told = stream.requestNext().getFetched();
@@ -224,7 +224,7 @@ class SubscriptionTest {
     }
 
     @Test
-    void aPartitionThatNobodyLeadsIsToldWithItsPositionAndGoesOnWhenSomebodyDoes() {
+    void leaderlessPartitionReportsPositionAndResumes() {
         someoneAnswers = false;
         TestSubscriber.Probe<SubscribeResponse> stream = subscribed(partition(0).setOffset(7));
         SubscribeResponse told = stream.requestNext();
@@ -236,7 +236,7 @@ class SubscriptionTest {
         while (after.getFetched().hasError()) {
             after = stream.requestNext();
         }
-        assertThat(after.getFetched().getNextOffset()).as("where it begins").isEqualTo(7);
+        assertThat(after.getFetched().getNextOffset()).as("the start offset").isEqualTo(7);
         assertThat(stream.requestNext().getFetched().getNextOffset()).isEqualTo(8);
         stream.cancel();
     }

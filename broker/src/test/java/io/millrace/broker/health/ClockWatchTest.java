@@ -31,7 +31,10 @@ class ClockWatchTest {
         return new Clocks(NOW.plus(ahead)::toEpochMilli, () -> 0);
     }
 
-    /** Rounds until these are told: the watches hear of each other, and answer, in their own time. */
+    /**
+     * Advances the clock until these differences are reported. The monitors discover each other and respond
+     * asynchronously.
+     */
     private void awaitDifferences(Map<Integer, Duration> expected) {
         long giveUp = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
         while (!clocks.differences().equals(expected)) {
@@ -41,7 +44,7 @@ class ClockWatchTest {
     }
 
     @Test
-    void tellsHowFarOtherClocksAreAtLeastAndForgetsThoseThatAnswerNoMore() {
+    void reportsMinimumSkewAndForgetsUnresponsiveBrokers() {
         kit.spawn(ClockWatch.create(1, clocks));
         kit.spawn(ClockWatch.create(2, aheadBy(Duration.ofMillis(-1))));
         ActorRef<ClockWatch.Command> ahead = kit.spawn(ClockWatch.create(3, aheadBy(Duration.ofSeconds(3))));
@@ -55,7 +58,7 @@ class ClockWatchTest {
     }
 
     @Test
-    void itsMessagesGoOverTheNetwork() {
+    void messagesAreSerializable() {
         TestProbe<ClockWatch.Command> probe = kit.createTestProbe(ClockWatch.Command.class);
         kit.serializationTestKit().verifySerialization(new ClockWatch.WhatTime(-5, probe.getRef()), true);
         kit.serializationTestKit().verifySerialization(new ClockWatch.Time(3, 1L << 41, -5), true);

@@ -15,7 +15,7 @@ class ClocksTest {
     private long monotonic = 5_000;
     private final Clocks clocks = new Clocks(() -> wall, () -> monotonic);
 
-    /** Just now, each to a question that was asked so long ago. */
+    /** Records readings that have just arrived, each with the given round-trip time. */
     private void othersSay(long roundTripMillis, long... theirMillis) {
         Map<Integer, Clocks.Reading> readings = new HashMap<>();
         for (long said : theirMillis) {
@@ -25,14 +25,14 @@ class ClocksTest {
     }
 
     @Test
-    void aSlowAnswerProvesLess() {
+    void slowResponseGivesWiderBounds() {
         othersSay(500, NOW - 600, NOW - 400, NOW + 600);
         assertThat(clocks.differences().values())
                 .containsExactly(Duration.ofMillis(99), Duration.ZERO, Duration.ofMillis(599));
     }
 
     @Test
-    void aClockThatMayBeRightIsTakenAsItIs() {
+    void localClockIsUsedIfItMayBeTheMedian() {
         othersSay(3_000, NOW - 2_900, NOW - 2_800);
         assertThat(clocks.agreedMillis()).isEqualTo(NOW);
         othersSay(0, NOW + YEAR, NOW);
@@ -42,7 +42,7 @@ class ClocksTest {
     }
 
     @Test
-    void aClockThatJumpsIsOverruledBeforeAnybodyIsAskedAgain() {
+    void localClockJumpIsOverruledBeforeNextReading() {
         othersSay(0, NOW, NOW);
         monotonic += 7_000;
         wall = NOW + YEAR;
@@ -52,14 +52,14 @@ class ClocksTest {
     }
 
     @Test
-    void twoOfFiveThatAreAheadAreOverruled() {
+    void twoFastClocksOfFiveAreOverruled() {
         wall = NOW + YEAR;
         othersSay(0, NOW, NOW + YEAR, NOW, NOW);
         assertThat(clocks.agreedMillis()).isEqualTo(NOW + 1);
     }
 
     @Test
-    void ofTwoTheEarlierCountsAndOneAloneIsBelieved() {
+    void earlierOfTwoClocksWinsAndSoleClockIsTrusted() {
         othersSay(0, NOW + YEAR);
         assertThat(clocks.agreedMillis()).isEqualTo(NOW);
         othersSay(0, NOW - YEAR);
@@ -69,15 +69,15 @@ class ClocksTest {
     }
 
     @Test
-    void afterASuspensionNothingIsTooNewAndNothingGoesTooEarly() {
+    void suspensionNeitherRejectsRecordsNorDeletesThemEarly() {
         othersSay(0, NOW, NOW);
-        wall = NOW + YEAR; // and the monotonic clock has stood still
+        wall = NOW + YEAR; // while the monotonic clock was paused
         assertThat(clocks.latestMillis()).isEqualTo(NOW + YEAR);
         assertThat(clocks.agreedMillis()).isEqualTo(NOW + 1);
     }
 
     @Test
-    void aClockThatIsBehindMakesNothingTooNewWhetherItIsThisOrTheOnlyOther() {
+    void slowLocalOrPeerClockDoesNotLowerLatestTime() {
         othersSay(0, NOW - YEAR);
         assertThat(clocks.latestMillis()).isEqualTo(NOW);
         othersSay(0, NOW, NOW);
@@ -85,28 +85,34 @@ class ClocksTest {
         assertThat(clocks.latestMillis()).isEqualTo(NOW - 1);
     }
 
-    /** Found by a user: a broker that was started with its clock a year ahead, and led at once, deleted everything. */
+    /**
+     * Regression test. A broker that started with its clock a year ahead, and became leader at once, deleted all
+     * records.
+     */
     @Test
-    void noRecordIsOldUntilAnotherHasAnswered() {
+    void noRecordExpiresUntilAnotherBrokerResponds() {
         wall = NOW + YEAR;
         assertThat(clocks.retentionMillis(3)).isZero();
         othersSay(0, NOW);
         assertThat(clocks.retentionMillis(3)).isEqualTo(NOW + 1);
     }
 
-    /** Found by a user: what had been heard of a clock that was right again, and this one's jump, deleted everything. */
+    /**
+     * Regression test. A stale reading of a clock that had been corrected, plus a jump of the local clock, deleted all
+     * records.
+     */
     @Test
-    void twoClocksThatAreWrongOneAfterTheOtherAreNoMajority() {
+    void twoClocksThatAreWrongInSequenceAreNotAMajority() {
         othersSay(0, NOW + YEAR, NOW);
         wall = NOW + YEAR;
         assertThat(clocks.retentionMillis(3)).isEqualTo(NOW);
         monotonic += 10_000;
-        othersSay(0, NOW + 10_000 + YEAR, NOW + 10_000); // the first has not answered again yet
+        othersSay(0, NOW + 10_000 + YEAR, NOW + 10_000); // the first broker has not responded again yet
         assertThat(clocks.retentionMillis(3)).isEqualTo(NOW + 10_000);
     }
 
     @Test
-    void aStepOfAllClocksCountsWhenItHasLasted() {
+    void jumpOfAllClocksTakesEffectAfterHistoryWindow() {
         othersSay(0, NOW, NOW);
         wall = NOW + YEAR;
         monotonic += Clocks.LATELY.toMillis();
@@ -118,7 +124,7 @@ class ClocksTest {
     }
 
     @Test
-    void theOnlyBrokerOfAClusterDeletesByItsOwnClock() {
+    void soleBrokerUsesOwnClockForRetention() {
         assertThat(clocks.retentionMillis(1)).isEqualTo(NOW);
     }
 }

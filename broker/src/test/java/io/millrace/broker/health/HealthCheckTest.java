@@ -33,7 +33,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Broker 1 of three looks at topic "orders", of which it leads partition 0 and follows in partition 1. */
+/** Tests the checks on broker 1 of three, which leads partition 0 of the topic "orders" and follows partition 1. */
 class HealthCheckTest {
     private static final long TOPIC = 17;
     private static final ReplicaId LED = new ReplicaId("orders", TOPIC, 0, 1);
@@ -49,7 +49,7 @@ class HealthCheckTest {
     private Map<PartitionKey, Long> committedBefore = Map.of(LED_KEY, 90L);
     private List<List<Integer>> replicas = List.of(List.of(1, 2, 3), List.of(2, 3, 1));
     private OptionalInt controller = OptionalInt.of(2);
-    private DiskReport.State disk = new DiskReport.State(DiskSpace.AMPLE, 1_000_000);
+    private DiskReport.State disk = new DiskReport.State(DiskSpace.NORMAL, 1_000_000);
     private FileDescriptors files = new FileDescriptors(500, 1_000);
     private final TreeMap<Integer, Duration> clockDifferences = new TreeMap<>();
 
@@ -63,8 +63,8 @@ class HealthCheckTest {
                 3, OptionalInt.of(broker), TestInbox.<PartitionCommand>create().getRef(), reachable);
     }
 
-    private static PartitionStatus.Peer peer(int broker, boolean voter, long matchIndex, long awaitedMillis) {
-        return new PartitionStatus.Peer(broker, voter, matchIndex, 100 - matchIndex, false, 3_600_000L, awaitedMillis);
+    private static PartitionStatus.Peer peer(int broker, boolean voter, long matchIndex, long responseWaitMillis) {
+        return new PartitionStatus.Peer(broker, voter, matchIndex, 100 - matchIndex, false, 3_600_000L, responseWaitMillis);
     }
 
     private static PartitionStatus leading(PartitionStatus.Peer... peers) {
@@ -144,34 +144,34 @@ class HealthCheckTest {
     }
 
     @Test
-    void aFollowerThatIsALittleBehindIsNoProblemButCounted() {
+    void slightFollowerLagIsCountedButNotAProblem() {
         HealthCheck.Result result = look();
 
         assertThat(result.findings()).isEmpty();
-        assertThat(result.figures()).isEqualTo(new Figures(1, 2, 0, 0, 0, 5, 2));
+        assertThat(result.statistics()).isEqualTo(new Figures(1, 2, 0, 0, 0, 5, 2));
         assertThat(result.committed()).isEqualTo(Map.of(LED_KEY, 98L));
     }
 
     @Test
-    void aPartitionThatSleepsWhileABrokerIsAwayIsUnderReplicatedToo() {
+    void quiescedPartitionWithUnreachableReplicaIsUnderReplicated() {
         statuses.remove(LED);
         assertThat(found()).isEmpty();
         alive = Set.of(1, 2);
         assertThat(found()).containsExactly("BROKER_DOWN broker 3", "UNDER_REPLICATED orders-0");
-        assertThat(look().figures().underReplicated()).isEqualTo(1);
+        assertThat(look().statistics().underReplicated()).isEqualTo(1);
     }
 
     @Test
-    void aFollowerThatLacksWhatWasCommittedSecondsAgoIsUnderReplicated() {
+    void followerMissingOldCommitsIsUnderReplicated() {
         committedBefore = Map.of(LED_KEY, 96L);
 
         assertThat(look().findings())
                 .containsExactly(new Finding(Problem.UNDER_REPLICATED, "orders-0", "broker 2 lacks 5 entries"));
-        assertThat(look().figures().underReplicated()).isEqualTo(1);
+        assertThat(look().statistics().underReplicated()).isEqualTo(1);
     }
 
     @Test
-    void soIsOneThatIsSilentOrHasNoVoteOrIsNoMember() {
+    void unresponsiveNonVotingOrMissingFollowerIsUnderReplicated() {
         statuses.put(LED, Optional.of(leading(peer(2, true, 100, 60_000), peer(3, true, 100, 50))));
         assertThat(found()).containsExactly("UNDER_REPLICATED orders-0");
         statuses.put(LED, Optional.of(leading(peer(2, true, 100, 50), peer(3, false, 100, 50))));
@@ -181,66 +181,66 @@ class HealthCheckTest {
     }
 
     @Test
-    void aBrokerThatCannotBeReachedIsToldAndSoAreThePartitionsThatMissItHere() {
+    void unreachableBrokerIsReportedWithAffectedPartitions() {
         alive = Set.of(1, 2);
 
         assertThat(found()).containsExactly("BROKER_DOWN broker 3", "UNDER_REPLICATED orders-0");
     }
 
     @Test
-    void aPartitionWithoutALeaderThatCanBeReachedIsTold() {
+    void partitionWithoutReachableLeaderIsReported() {
         leaders.put(new PartitionKey(TOPIC, 1), leader(2, false));
         leaders.remove(LED_KEY);
 
         assertThat(found()).containsExactly("NO_LEADER orders-0", "NO_LEADER orders-1");
-        assertThat(look().figures().withoutLeader()).isEqualTo(2);
+        assertThat(look().statistics().offlinePartitions()).isEqualTo(2);
     }
 
     @Test
-    void aPartitionWithoutLeaderIsCountedAsUnderReplicatedByTheFirstOfItsBrokersThatCanBeReached() {
+    void leaderlessPartitionIsCountedByFirstReachableReplica() {
         leaders.remove(new PartitionKey(TOPIC, 1)); // on brokers 2, 3 and 1
-        assertThat(look().figures().underReplicated()).as("broker 2 counts it").isZero();
+        assertThat(look().statistics().underReplicated()).as("broker 2 counts it").isZero();
         leaders.remove(LED_KEY);
         statuses.remove(LED);
-        assertThat(look().figures().underReplicated()).as("orders-0").isEqualTo(1);
+        assertThat(look().statistics().underReplicated()).as("orders-0").isEqualTo(1);
         alive = Set.of(1);
-        assertThat(look().figures().underReplicated()).isEqualTo(2);
+        assertThat(look().statistics().underReplicated()).isEqualTo(2);
     }
 
     @Test
-    void oneOfWhichNoBrokerCanBeReachedIsCountedByTheFirstThatCan() {
+    void partitionWithoutReachableReplicaIsCountedByFirstReachableBroker() {
         replicas = List.of(List.of(1, 2), List.of(2, 3));
         leaders.remove(new PartitionKey(TOPIC, 1));
         statuses.clear();
         alive = Set.of(1);
 
-        assertThat(look().figures().underReplicated())
-                .as("orders-0, which sleeps without broker 2, and orders-1")
+        assertThat(look().statistics().underReplicated())
+                .as("orders-0, which is quiesced without broker 2, and orders-1")
                 .isEqualTo(2);
     }
 
     @Test
-    void aControllerThatIsUnknownOrOutOfReachIsTold() {
+    void unknownOrUnreachableControllerIsReported() {
         controller = OptionalInt.empty();
-        assertThat(found()).containsExactly("CONTROLLER_CHANGES controller");
+        assertThat(found()).containsExactly("CONTROLLER_FAILOVER controller");
         controller = OptionalInt.of(3);
         alive = Set.of(1, 2);
-        assertThat(found()).contains("CONTROLLER_CHANGES controller");
+        assertThat(found()).contains("CONTROLLER_FAILOVER controller");
     }
 
     @Test
-    void aControllerThatHasLostTheMajorityOfTheMetadataIsNone() {
+    void lostMetadataQuorumIsReportedAsNoController() {
         controller = OptionalInt.of(1);
         alive = Set.of(1);
         assertThat(look().findings())
                 .contains(new Finding(
                         Problem.NO_CONTROLLER,
                         "controller",
-                        "of the metadata voters [1, 2, 3] only [1] can be reached"));
+                        "only [1] of the metadata voters [1, 2, 3] can be reached"));
     }
 
     @Test
-    void replicasThatAreNotWellAreTold() {
+    void unhealthyReplicasAreReported() {
         statuses.put(FOLLOWED, Optional.of(status(FOLLOWED, "FAILED", "no luck", null, "FOLLOWER", List.of())));
         assertThat(look().findings())
                 .containsExactly(new Finding(Problem.FAILED_REPLICA, "orders-1 on broker 1", "no luck"));
@@ -248,21 +248,21 @@ class HealthCheckTest {
         assertThat(found()).containsExactly("DAMAGED_REPLICA orders-1 on broker 1");
         statuses.put(FOLLOWED, Optional.of(status(FOLLOWED, "REBUILDING", null, null, "FOLLOWER", List.of())));
         assertThat(look().findings())
-                .containsExactly(new Finding(Problem.REBUILDING_REPLICA, "orders-1 on broker 1", "it has no vote yet"));
+                .containsExactly(new Finding(Problem.REBUILDING_REPLICA, "orders-1 on broker 1", "it cannot vote yet"));
         statuses.put(FOLLOWED, Optional.of(PartitionStatus.notRunning(FOLLOWED, "REBUILDING", null, 3)));
         assertThat(look().findings())
-                .as("it waits in vain")
+                .as("the replica has no leader to catch up from")
                 .containsExactly(new Finding(
                         Problem.REBUILDING_REPLICA,
                         "orders-1 on broker 1",
-                        "it has no vote yet, and hears of no leader"));
+                        "it cannot vote yet and has no leader"));
         statuses.put(FOLLOWED, Optional.empty());
         assertThat(found()).containsExactly("RECOVERING_REPLICA orders-1 on broker 1");
     }
 
     @Test
-    void aDiskIsLowBeforeItIsFull() {
-        disk = new DiskReport.State(DiskSpace.AMPLE, 1_999);
+    void diskIsReportedLowBeforeFull() {
+        disk = new DiskReport.State(DiskSpace.NORMAL, 1_999);
         assertThat(found()).containsExactly("DISK_LOW broker 1");
         disk = new DiskReport.State(DiskSpace.LOW, 900);
         assertThat(found()).containsExactly("DISK_FULL broker 1");
@@ -271,7 +271,7 @@ class HealthCheckTest {
     }
 
     @Test
-    void openFilesAreLowBeforeThereAreNone() {
+    void fileDescriptorsAreReportedLowBeforeExhausted() {
         files = new FileDescriptors(800, 1_000);
         assertThat(found()).isEmpty();
         files = new FileDescriptors(801, 1_000);
@@ -279,7 +279,7 @@ class HealthCheckTest {
                 .containsExactly(new Finding(
                         Problem.FILE_DESCRIPTORS_LOW,
                         "broker 1",
-                        "801 files and connections are open, and no more than 1000 can be"));
+                        "801 of 1000 file descriptors are in use"));
         files = FileDescriptors.UNKNOWN;
         assertThat(found()).isEmpty();
         files = new FileDescriptors(5_000, Long.MAX_VALUE);
@@ -287,7 +287,7 @@ class HealthCheckTest {
     }
 
     @Test
-    void aClockThatDiffersFromThoseOfMostOthersIsTheOneThatIsTold() {
+    void clockThatDiffersFromMajorityIsReported() {
         clockDifferences.put(2, Duration.ZERO);
         clockDifferences.put(3, Duration.ofMillis(500));
         assertThat(found()).isEmpty();
@@ -305,15 +305,14 @@ class HealthCheckTest {
                         "its clock differs by 700 ms or more from those of brokers 2, 3"));
 
         clockDifferences.remove(3);
-        assertThat(found()).as("of two, nobody knows which").containsExactly("CLOCK_SKEW broker 2");
+        assertThat(found()).as("with two clocks, either may be wrong").containsExactly("CLOCK_SKEW broker 2");
     }
 
     @Test
-    void aBrokerThatMayOpenFewFilesSaysSoAtItsStart() {
+    void lowFileLimitProducesStartupAdvice() {
         assertThat(new FileDescriptors(300, 20_000).adviceAtStart())
                 .contains(
-                        "At most 20,000 files and connections can be open (ulimit -n): enough for about 6,666 replicas."
-                                + " 65,536 or more are usual");
+                        "The open file limit (ulimit -n) is 20,000, which is enough for about 6,666 replicas." + " At least 65,536 is recommended");
         assertThat(new FileDescriptors(300, 65_536).adviceAtStart()).isEmpty();
         assertThat(FileDescriptors.UNKNOWN.adviceAtStart()).isEmpty();
         FileDescriptors own = FileDescriptors.ofProcess();
@@ -321,7 +320,7 @@ class HealthCheckTest {
     }
 
     @Test
-    void aBrokerThatIsNotReadySaysWhatItLacks() {
+    void unreadyBrokerReportsUnmetConditions() {
         missing = List.of("it has not joined the cluster");
 
         assertThat(look().findings())
@@ -329,7 +328,7 @@ class HealthCheckTest {
     }
 
     @Test
-    void aProblemIsToldWithTheTimeWhenItWasFirstSeenAndTheWorstComesFirst() {
+    void problemsHaveFirstSeenTimeAndAreSortedBySeverity() {
         ProblemHistory history = new ProblemHistory();
         Finding low = new Finding(Problem.DISK_LOW, "broker 1", "1");
         Finding leaderless = new Finding(Problem.NO_LEADER, "orders-0", "");
@@ -348,7 +347,7 @@ class HealthCheckTest {
                 .containsExactly(Problem.NO_LEADER, Problem.DISK_LOW);
         assertThat(report.problems()).extracting(HealthReport.Group::since).containsExactly(second, first);
         assertThat(report.problems().get(1).affected().get(0).detail()).isEqualTo("2");
-        // Over, and back again: that is another time.
+        // A problem that is resolved and returns gets a new start time.
         history.report(1, second, List.of(), Figures.NONE);
         assertThat(history.report(1, Instant.ofEpochSecond(300), List.of(low), Figures.NONE)
                         .problems()
@@ -358,7 +357,7 @@ class HealthCheckTest {
     }
 
     @Test
-    void aProblemOfManyIsCountedAndTheFirstAreNamed() {
+    void widespreadProblemIsCountedAndOnlyFirstSubjectsListed() {
         List<Finding> many = new ArrayList<>();
         for (int i = 0; i < 500; i++) {
             many.add(new Finding(Problem.NO_LEADER, "orders-" + i, ""));

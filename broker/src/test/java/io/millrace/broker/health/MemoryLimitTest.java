@@ -8,7 +8,7 @@ class MemoryLimitTest {
     private static final long GIB = 1L << 30;
 
     @Test
-    void aHeapThatLeavesTooLittleMemoryGetsAWarning() {
+    void heapThatLeavesTooLittleMemoryGetsWarning() {
         assertThat(new MemoryLimit(GIB, GIB).warningAtStart()).get().asString().contains("-Xmx");
         assertThat(new MemoryLimit(GIB, 2 * GIB).warningAtStart()).isEmpty();
         assertThat(new MemoryLimit(GIB, 0).warningAtStart()).isEmpty();

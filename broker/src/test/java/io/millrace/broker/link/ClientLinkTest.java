@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Timeout;
 class ClientLinkTest {
     private static final long PATIENCE_MILLIS = 300_000;
 
-    /** Answers each request with itself, when it is time. */
+    /** A session that echoes each request once its gate is open. */
     private static final class Echo implements LinkService.Session {
         volatile CompletableFuture<Void> time = CompletableFuture.completedFuture(null);
         volatile boolean stopped;
@@ -103,7 +103,7 @@ class ClientLinkTest {
                 .flip());
     }
 
-    /** Empty if the broker has closed the connection. */
+    /** Returns the next frame, or an empty string if the broker has closed the connection. */
     private String received() throws IOException {
         ByteBuffer length = ByteBuffer.allocate(Integer.BYTES);
         while (length.hasRemaining()) {
@@ -118,7 +118,7 @@ class ClientLinkTest {
         return new String(text.array(), StandardCharsets.UTF_8);
     }
 
-    /** As the broker does every second. */
+    /** Advances the clock and runs the stall check, which the broker runs every second. */
     private void lookAfter(long millis) {
         nowMillis += millis;
         onLoop(() -> link.endIfStalled(nowMillis));
@@ -129,11 +129,11 @@ class ClientLinkTest {
     }
 
     @Test
-    void whoSendsHalfARequestAndNoMoreIsHungUpOn() throws Exception {
+    void clientStalledInMiddleOfRequestIsDisconnected() throws Exception {
         send(4, "Echo");
         assertThat(received()).isEqualTo("me");
         lookAfter(0);
-        lookAfter(10 * PATIENCE_MILLIS); // it has nothing to say, and may take its time
+        lookAfter(10 * PATIENCE_MILLIS); // an idle client is not stalled
         send(5, "hello");
         assertThat(received()).isEqualTo("hello");
 
@@ -149,7 +149,7 @@ class ClientLinkTest {
     }
 
     @Test
-    void aBrokerThatStopsAnswersWhatItHasAndRefusesWhatComes() throws Exception {
+    void stopDrainsRequestsInFlightAndRejectsNewOnes() throws Exception {
         send(4, "Echo");
         assertThat(received()).isEqualTo("me");
         session.time = new CompletableFuture<>();
@@ -161,11 +161,11 @@ class ClientLinkTest {
         assertThat(received()).isEqualTo("no");
         session.time.complete(null);
         assertThat(received()).isEqualTo("first");
-        assertThat(received()).as("the end").isEmpty();
+        assertThat(received()).as("end of stream").isEmpty();
     }
 
     @Test
-    void whoConnectsAndSaysNothingIsHungUpOn() throws Exception {
+    void clientWithoutHandshakeIsDisconnected() throws Exception {
         lookAfter(0);
         assertThat(ended).isFalse();
         lookAfter(PATIENCE_MILLIS);

@@ -8,7 +8,7 @@ class StallWatchTest {
     private final StallWatch watch = new StallWatch(100);
 
     @Test
-    void whoTakesNothingForTooLongIsStalledUnlessThereIsNothingToTake() {
+    void stalledOnlyIfExpectedProgressIsMissingForTimeout() {
         assertThat(watch.isStalled(false, 0, 1_000)).isFalse();
         assertThat(watch.isStalled(false, 0, 5_000)).isFalse();
         assertThat(watch.isStalled(true, 0, 5_099)).isFalse();

@@ -15,7 +15,7 @@ class MovingRateTest {
     }
 
     @Test
-    void theFirstValueCountsInFull() {
+    void firstSampleHasFullWeight() {
         assertThat(rate.perSecond()).isZero();
         rate.add(500, 5);
         assertThat(rate.perSecond()).isEqualTo(100);
@@ -24,7 +24,7 @@ class MovingRateTest {
     }
 
     @Test
-    void whatIsOverIsForgottenWithinMinutes() {
+    void oldLoadDecaysWithinMinutes() {
         pass(60, 100);
         pass(30, 0);
         assertThat(rate.perSecond()).isBetween(20.0, 60.0);
@@ -33,7 +33,7 @@ class MovingRateTest {
     }
 
     @Test
-    void oneBurstDoesNotLookLikeALoad() {
+    void singleBurstIsSmoothed() {
         pass(120, 100);
         rate.add(5_000, 5);
         assertThat(rate.perSecond()).isBetween(200.0, 300.0);

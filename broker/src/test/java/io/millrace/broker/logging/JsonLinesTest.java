@@ -32,7 +32,7 @@ class JsonLinesTest {
     }
 
     @Test
-    void aLineTellsWhoSaysWhatOfWhichPartition() throws Exception {
+    void lineContainsLevelLoggerBrokerPartitionAndTerm() throws Exception {
         LoggingEvent event = event("{} is {}", null, new ReplicaId("orders", 17, 3, 7), "LEADER");
         event.addKeyValuePair(new KeyValuePair("term", 5L));
 
@@ -50,7 +50,7 @@ class JsonLinesTest {
     }
 
     @Test
-    void whateverIsInAMessageIsOneLineThatParses() throws Exception {
+    void anyMessageIsEncodedAsOneValidLine() throws Exception {
         JsonNode line = read(event("\"quoted\"\n\u0007 \ud83d\ude00 {}", new IllegalStateException("a\nb"), "\\"));
 
         assertThat(line.path("message").asText()).isEqualTo("\"quoted\"\n\u0007 \ud83d\ude00 \\");

@@ -14,7 +14,7 @@ class LogbackXmlTest {
     private final LoggerContext context = new LoggerContext();
 
     @Test
-    void whatAkkaSaysOfMembersThatCannotBeReachedIsLeftToUs() throws Exception {
+    void akkaUnreachableWarningsAreSuppressed() throws Exception {
         JoranConfigurator configurator = new JoranConfigurator();
         configurator.setContext(context);
         configurator.doConfigure(Objects.requireNonNull(Logging.class.getResource("/logback.xml")));

@@ -63,7 +63,7 @@ class LoggingTest {
     }
 
     @Test
-    void textTellsWhichBrokerSaysIt() throws Exception {
+    void textFormatIncludesBrokerId() throws Exception {
         JoranConfigurator configurator = new JoranConfigurator();
         configurator.setContext(context);
         configurator.doConfigure(Objects.requireNonNull(Logging.class.getResource("/logback.xml")));
@@ -89,12 +89,12 @@ class LoggingTest {
     }
 
     @Test
-    void aFileThatIsTooLargeIsFollowedByAnotherAndTheOldestAreDeleted() throws Exception {
+    void fileRollsAtSizeLimitAndOldestAreDeleted() throws Exception {
         for (int i = 0; i < 10; i++) {
             rolling(1_000, 5_000);
             logger.info("{} {}", i, "x".repeat(1_000));
             logger.info("in the next file");
-            logger.detachAndStopAllAppenders(); // and waits until files are deleted
+            logger.detachAndStopAllAppenders(); // also waits until old files are deleted
         }
 
         assertThat(file).content().contains("in the next file").doesNotContain("xxx");
@@ -104,7 +104,7 @@ class LoggingTest {
     }
 
     @Test
-    void eachDayHasAFileAndOldOnesAreKeptForTwoWeeks() throws Exception {
+    void fileRollsDailyAndHistoryIsKeptForTwoWeeks() throws Exception {
         LocalDate today = LocalDate.now(ZoneId.systemDefault());
         for (int day = 1; day <= 20; day++) {
             Files.createFile(directory.resolve("broker.log." + today.minusDays(day) + ".0"));

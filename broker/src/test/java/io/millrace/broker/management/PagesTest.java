@@ -22,7 +22,7 @@ class PagesTest {
             "orders", 0, List.of(1, 2), List.of(1, 3), ReassignmentCause.DRAIN, "orders-0 has no leader");
 
     @Test
-    void ofManyMovesUnderWayTheFirstAreShownAndAllAreCounted() {
+    void allReassignmentsAreCountedAndOnlyFirstAreListed() {
         Pages.MovesUnderWay shown = Pages.MovesUnderWay.of(Collections.nCopies(101, MOVE));
 
         assertThat(shown.count()).isEqualTo(101);
@@ -30,11 +30,11 @@ class PagesTest {
     }
 
     @Test
-    void theControllersPageIsAsDescribedAlsoWhileReplicasMove() throws Exception {
+    void controllerResponseWithReassignmentsMatchesSpecification() throws Exception {
         Instant now = Instant.parse("2026-12-18T15:00:00Z");
         ControllerReply.Description controller = new ControllerReply.Description(
                 1,
-                "RULING",
+                "ACTIVE",
                 3,
                 Optional.of(now),
                 0,

@@ -4,11 +4,11 @@ import akka.actor.typed.ActorSystem;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The endpoints of a running broker, for the test that compares them with what is written about them. */
+/** The endpoints of a running broker, for the test that compares them with the specification. */
 public final class WhatThereIs {
     private WhatThereIs() {}
 
-    /** As {@code GET /path/{parameter}}. */
+    /** Returns the endpoints in the form {@code GET /path/{parameter}}. */
     public static Set<String> in(ActorSystem<?> system) {
         ManagementBackend.Parts parts = system.settings()
                 .setup()

@@ -14,14 +14,14 @@ class WhoMayChangeTest {
             .withEntity(ContentTypes.APPLICATION_JSON, "{}".getBytes(StandardCharsets.UTF_8));
 
     @Test
-    void whoeverSendsJsonMayIfTheSettingsAllowIt() {
+    void jsonRequestIsAllowedOnlyIfChangesAreEnabled() {
         assertThatCode(() -> ManagementRoutes.checkMayChange(CHANGE, true)).doesNotThrowAnyException();
         assertThatThrownBy(() -> ManagementRoutes.checkMayChange(CHANGE, false))
-                .hasMessageContaining("allow-changes is off");
+                .hasMessageContaining("read-only is on");
     }
 
     @Test
-    void aWebPageMayNot() {
+    void browserRequestIsRejected() {
         assertThatThrownBy(() ->
                         ManagementRoutes.checkMayChange(CHANGE.addHeader(RawHeader.create("Origin", "null")), true))
                 .hasMessageContaining("web pages");

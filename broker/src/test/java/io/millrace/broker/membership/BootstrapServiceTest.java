@@ -26,7 +26,7 @@ class BootstrapServiceTest {
     }
 
     @Test
-    void aBrokerSupportsOneCandidateAtATimeAndOnlyForItsOwnCluster() {
+    void brokerSupportsOneCandidateAtATimeAndOnlyForItsOwnCluster() {
         try (DataDirectory directory = DataDirectory.open(settings)) {
             BootstrapService service = new BootstrapService(settings, directory);
             SupportRequest a = new SupportRequest("a", Optional.empty());
@@ -47,7 +47,7 @@ class BootstrapServiceTest {
     }
 
     @Test
-    void onlyARequestForThisBrokerIdAndClusterNameIsRemembered() {
+    void onlyRequestForThisBrokerIdAndClusterNameIsRemembered() {
         try (DataDirectory directory = DataDirectory.open(settings)) {
             BootstrapService service = new BootstrapService(settings, directory);
 

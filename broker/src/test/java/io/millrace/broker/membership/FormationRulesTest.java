@@ -31,7 +31,7 @@ class FormationRulesTest {
 
     private Set<Integer> seeds = Set.of(1, 2, 3);
 
-    /** The broker reaches itself and these peers. */
+    /** Returns the rules for a broker that can reach itself and these peers. */
     private FormationRules rules(BrokerStatus self, BrokerStatus... peers) {
         Set<Endpoint> seedAddresses = seeds.stream().map(SampleStatuses::http).collect(Collectors.toSet());
         Set<Endpoint> contacts = new HashSet<>(seedAddresses);
@@ -57,14 +57,14 @@ class FormationRulesTest {
     }
 
     @Test
-    void aBrokerWithoutSeedsBootstrapsAfterTheDelay() {
+    void brokerWithoutSeedsBootstrapsAfterDelay() {
         seeds = Set.of();
         assertThat(rules(empty(1, 1)).next(DELAY.minusMillis(1), DELAY)).isInstanceOf(Wait.class);
         assertThat(rules(empty(1, 1)).next(DELAY, DELAY)).isEqualTo(new Form());
     }
 
     @Test
-    void theLowestVoterOfAMajorityBootstrapsAfterTheOthersHadTimeToStart() {
+    void lowestVoterOfMajorityBootstrapsAfterWaitingForOthers() {
         FormationRules two = rules(empty(2, 1, 2, 3), empty(3, 1, 2, 3));
         assertThat(two.next(FormationRules.WAIT_FOR_ALL.minusMillis(1), DELAY)).isInstanceOf(Wait.class);
         assertThat(two.next(FormationRules.WAIT_FOR_ALL, DELAY)).isEqualTo(new Form());
@@ -72,7 +72,7 @@ class FormationRulesTest {
     }
 
     @Test
-    void aBootstrapNeedsAMajorityOfTheVotersAndOfTheSeeds() {
+    void bootstrapNeedsMajorityOfVotersAndOfSeeds() {
         assertThat(waitReason(next(empty(1, 1)))).contains("no response from host-2:9192, host-3:9192");
         seeds = Set.of(1, 4, 5);
         assertThat(next(empty(1, 1, 2, 3), empty(4, 1, 2, 3), empty(5, 1, 2, 3)))
@@ -80,24 +80,24 @@ class FormationRulesTest {
     }
 
     @Test
-    void onlyTheVotersThatSupportedTheBootstrapAreFounders() {
+    void onlyDirectoriesOfSupportingVotersAreRecordedAtBootstrap() {
         FormationRules rules = rules(empty(1, 1, 2, 3), empty(2, 1, 2, 3), empty(3, 1, 2, 3), empty(4, 1, 2, 3));
         assertThat(rules.isSupportedBy(List.of(empty(4, 1, 2, 3)))).isFalse();
         List<BrokerStatus> supporters = List.of(empty(2, 1, 2, 3), empty(4, 1, 2, 3));
         assertThat(rules.isSupportedBy(supporters)).isTrue();
-        assertThat(rules.newCluster("id", supporters).identity().founderDirectoryIds())
+        assertThat(rules.newCluster("id", supporters).identity().bootstrapDirectoryIds())
                 .containsExactly("directory-1", "directory-2");
     }
 
     @Test
-    void anEmptyBrokerNeverBootstrapsWhileAPeerBelongsToACluster() {
+    void emptyBrokerNeverBootstrapsWhilePeerBelongsToCluster() {
         assertThat(next(empty(1, 1), empty(2, 1), bound(3, OURS))).isEqualTo(new Adopt(OURS));
         assertThat(waitReason(next(empty(1, 1), empty(2, 1), bound(3, cluster("ours", 10, Set.of(1), 1, 2, 3)))))
                 .contains("the only metadata voter", "Restore the directory");
     }
 
     @Test
-    void anEmptyBrokerRefusesSeedsThatContradictItsConfiguration() {
+    void emptyBrokerRefusesSeedsThatConflictWithItsConfiguration() {
         assertThat(refusal(next(empty(1, 1), bound(2, OURS), bound(3, OTHER)))).contains("different clusters");
         assertThat(refusal(next(empty(1, 1), bound(1, OURS)))).contains("broker id 1 is used by another broker");
         BrokerStatus named = SampleStatuses.status(2, "blue", Set.of(1), Optional.of(OURS), List.of());
@@ -105,7 +105,7 @@ class FormationRulesTest {
     }
 
     @Test
-    void aBrokerJoinsOnlyItsOwnClusterAndThereTheLargestSide() {
+    void brokerJoinsLargestSideOfItsOwnCluster() {
         seeds = Set.of(2, 3, 7);
         BrokerStatus larger = bound(3, OURS, 3, 4);
         assertThat(next(bound(1, OURS), bound(2, OURS, 2), larger, bound(7, OTHER, 7, 8, 9)))
@@ -113,7 +113,7 @@ class FormationRulesTest {
     }
 
     @Test
-    void aSeedOfAnotherClusterStopsOnlyABrokerThatKnowsNoPeers() {
+    void seedOfAnotherClusterStopsOnlyBrokerThatKnowsNoPeers() {
         seeds = Set.of(7);
         assertThat(refusal(next(bound(2, cluster("ours", 10, Set.of(2), 2)), bound(7, OTHER, 7))))
                 .contains("cluster ours", "cluster other");
@@ -121,14 +121,14 @@ class FormationRulesTest {
     }
 
     @Test
-    void anEmptyBrokerWithoutSeedsNeitherBootstrapsNorReplacesItsRegisteredDirectory() {
+    void emptyBrokerWithoutSeedsNeitherBootstrapsNorReplacesRegisteredDirectory() {
         seeds = Set.of();
         assertThat(refusal(next(empty(1, 1), bound(2, OURS, 2, 3))))
                 .contains("If the configuration file is missing", "set millrace.cluster.seeds to host-2:9192");
     }
 
     @Test
-    void afterTheBootstrapTheDataDirectoryDecidesAndNotTheConfiguration() {
+    void dataDirectoryOverridesConfigurationAfterBootstrap() {
         seeds = Set.of(); // and metadata-voters = [1]
         assertThat(waitReason(next(bound(1, OURS)))).contains("a majority of the metadata voters [1, 2, 3]");
         assertThat(next(bound(2, OURS), bound(3, OURS))).isEqualTo(new Form());
@@ -138,7 +138,7 @@ class FormationRulesTest {
     }
 
     @Test
-    void theNewestCopyOfTheMembershipCounts() {
+    void newestCopyOfMembershipIsUsed() {
         ClusterRecord before = cluster("ours", 5, Set.of(1), 1, 2);
         ClusterRecord after = cluster("ours", 20, Set.of(3, 4, 5), 1, 2, 3, 4, 5);
         assertThat(next(bound(1, before))).isEqualTo(new Form());

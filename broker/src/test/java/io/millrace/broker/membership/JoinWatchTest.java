@@ -22,7 +22,7 @@ class JoinWatchTest {
     private final TestProbe<String> shutdown = kit.createTestProbe();
     private volatile MemberStatus status = MemberStatus.removed();
     private final ActorRef<?> watch = StartedActor.spawn(
-            kit, JoinWatch.create(this::look, () -> shutdown.getRef().tell("begin anew")));
+            kit, JoinWatch.create(this::look, () -> shutdown.getRef().tell("restart")));
 
     private MemberStatus look() {
         MemberStatus found = status;
@@ -44,18 +44,18 @@ class JoinWatchTest {
     }
 
     @Test
-    void whoIsLetInAndNeverUpBeginsAnew() {
-        looks(100, MemberStatus.removed()); // no cluster is found: that is another's matter
+    void admittedBrokerThatNeverBecomesUpRestarts() {
+        looks(100, MemberStatus.removed()); // no cluster is found yet, which is not this watchdog's concern
         looks(5, MemberStatus.joining());
         looks(5, MemberStatus.weaklyUp());
         shutdown.expectNoMessage(Duration.ZERO);
         looks(1, MemberStatus.weaklyUp());
-        shutdown.expectMessage("begin anew");
+        shutdown.expectMessage("restart");
         shutdown.expectTerminated(watch);
     }
 
     @Test
-    void whoIsUpIsNotWatchedAnyMore() {
+    void watchdogStopsWhenBrokerIsUp() {
         looks(5, MemberStatus.joining());
         looks(1, MemberStatus.up());
         shutdown.expectTerminated(watch);

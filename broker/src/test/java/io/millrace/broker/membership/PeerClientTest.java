@@ -12,7 +12,7 @@ class PeerClientTest {
     private final PeerClient client = new PeerClient(Runnable::run, "");
 
     @Test
-    void aPortIsClosedOnlyIfItsProcessIsGoneAndNotIfItIsPaused() throws IOException {
+    void portIsClosedIfProcessHasExitedButNotIfPaused() throws IOException {
         Endpoint port;
         try (ServerSocket neverAccepts = new ServerSocket(0, 8, InetAddress.getLoopbackAddress())) {
             port = new Endpoint(neverAccepts.getInetAddress().getHostAddress(), neverAccepts.getLocalPort());

@@ -19,12 +19,12 @@ final class SampleStatuses {
         return new Endpoint("host-" + broker, 9192);
     }
 
-    /** A broker with a new data directory. */
+    /** Returns a broker with a new data directory. */
     static BrokerStatus empty(int broker, Integer... configuredVoters) {
         return status(broker, "millrace", Set.of(configuredVoters), Optional.empty(), List.of());
     }
 
-    /** A broker of that cluster, in an Akka cluster with these available members, if any. */
+    /** Returns a broker of the given cluster, in an Akka cluster with these available members, if any. */
     static BrokerStatus bound(int broker, ClusterRecord cluster, Integer... members) {
         List<BrokerStatus.Node> nodes = Arrays.stream(members)
                 .map(id -> new BrokerStatus.Node(id, new Endpoint("host-" + id, 2551), true))

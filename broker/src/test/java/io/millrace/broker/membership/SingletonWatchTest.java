@@ -28,12 +28,12 @@ class SingletonWatchTest {
     private volatile Set<String> running = Set.of();
     private final ActorRef<?> watch =
             StartedActor.spawn(kit, SingletonWatch.create(this::expected, this::runs, () -> shutdown.getRef()
-                    .tell("begin anew")));
+                    .tell("restart")));
 
-    /** As whatever the watch asks: the answer is settled before the test hears of the question, and may change it. */
+    /** Reads the result before notifying the test, which may then change it. The other callback does the same. */
     private List<String> expected() {
         List<String> answer = expected;
-        looked.getRef().tell("what is expected");
+        looked.getRef().tell("expected singletons");
         return answer;
     }
 
@@ -46,7 +46,7 @@ class SingletonWatchTest {
     private void looks(int times) {
         for (int i = 0; i < times; i++) {
             time.timePasses(SingletonWatch.LOOKS_EVERY);
-            looked.expectMessage("what is expected");
+            looked.expectMessage("expected singletons");
             expected.forEach(looked::expectMessage);
         }
     }
@@ -61,22 +61,22 @@ class SingletonWatchTest {
     }
 
     @Test
-    void theOldestBeginsAnewWhenItLacksForLongWhatItIsToHave() {
-        looks(SingletonWatch.MISSED_MAX); // not the oldest: nothing is expected of it
+    void oldestMemberRestartsWhenSingletonIsMissingForLong() {
+        looks(SingletonWatch.MISSED_MAX); // not the oldest member, so no singletons are expected
         expected = List.of("controller", "coordinator");
-        looks(SingletonWatch.MISSED_MAX - 1); // it takes over
+        looks(SingletonWatch.MISSED_MAX - 1); // the takeover is in progress
         running = Set.of("controller", "coordinator");
         looks(1);
         running = Set.of("controller");
         looks(SingletonWatch.MISSED_MAX - 1);
         shutdown.expectNoMessage(Duration.ZERO);
         looks(1);
-        shutdown.expectMessage("begin anew");
+        shutdown.expectMessage("restart");
         shutdown.expectTerminated(watch);
     }
 
     @Test
-    void onlyAnActorThatIsNotThereIsMissed() {
+    void onlyNonexistentActorCountsAsMissing() {
         String path = kit.spawn(Behaviors.ignore(), "here").path().toStringWithoutAddress();
         assertThat(runsThere(path)).isTrue();
         assertThat(runsThere(path + "/not")).isFalse();

@@ -52,7 +52,7 @@ class SplitWatchTest {
     }
 
     @Test
-    void aBrokerRestartsOnlyForALargerSideOfItsOwnCluster() {
+    void brokerRestartsOnlyForLargerSideOfItsOwnCluster() {
         ActorRef<?> watch = watch(bound(1, OURS, 1, 3), Set.of(3));
 
         respond(empty(2, 1));
@@ -68,14 +68,14 @@ class SplitWatchTest {
     }
 
     @Test
-    void aMemberIsProbedAsSoonAsItsConnectionCloses() {
+    void memberIsProbedAsSoonAsItsConnectionCloses() {
         watch(bound(1, OURS, 1, 2, 3), Set.of(2));
 
         assertThat(probes.receiveMessage().broker()).isEqualTo(3);
     }
 
     @Test
-    void ofTwoClustersExactlyOneHasToGo() {
+    void exactlyOneOfTwoSidesMustRejoin() {
         Set<Integer> one = Set.of(1);
         Set<Integer> two = Set.of(2);
         Set<Integer> both = Set.of(2, 3);
@@ -84,7 +84,7 @@ class SplitWatchTest {
         assertThat(SplitWatch.isGreater(one, two)).isTrue();
         assertThat(SplitWatch.isGreater(two, one)).isFalse();
         assertThat(SplitWatch.isGreater(Set.of(1, 2), Set.of(1, 3)))
-                .as("1 has removed broker 3, which has not heard of it")
+                .as("1 has removed broker 3, which does not know it yet")
                 .isTrue();
         assertThat(SplitWatch.isGreater(one, Set.of(1, 2, 3)))
                 .as("1 has removed both")

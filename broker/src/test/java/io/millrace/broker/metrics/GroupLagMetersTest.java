@@ -13,7 +13,7 @@ class GroupLagMetersTest {
     private final SimpleMeterRegistry registry = new SimpleMeterRegistry();
     private final GroupLagMeters meters = new GroupLagMeters(registry, 2);
 
-    /** Of topic "orders". */
+    /** Reports these lags for the topic "orders", and returns the resulting gauge values by group. */
     private Map<String, Double> shown(Map<String, Long> lagsByGroup) {
         TreeMap<GroupTopic, Long> lags = new TreeMap<>();
         lagsByGroup.forEach((group, lag) -> lags.put(new GroupTopic(group, "orders"), lag));
@@ -24,7 +24,7 @@ class GroupLagMetersTest {
     }
 
     @Test
-    void soManyGroupsHaveSeriesOfTheirOwnAndOneThatIsGoneGivesItsPlaceToAnother() {
+    void groupsBeyondLimitShareOneSeriesAndRemovedGroupFreesItsSlot() {
         assertThat(shown(Map.of("b", 1L, "c", 2L))).isEqualTo(Map.of("b", 1.0, "c", 2.0));
         assertThat(shown(Map.of("a", 10L, "b", 3L, "c", 4L, "d", 20L)))
                 .isEqualTo(Map.of("b", 3.0, "c", 4.0, TopicMeters.OTHER, 30.0));

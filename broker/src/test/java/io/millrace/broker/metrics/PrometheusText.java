@@ -12,8 +12,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Reads Prometheus' text format 0.0.4 as its description says, and refuses what that forbids. On purpose none of the library that
- * writes it.
+ * A strict parser for the Prometheus text format 0.0.4. It deliberately does not use the library that writes the
+ * format.
  */
 public final class PrometheusText {
     private static final Pattern NAME = Pattern.compile("[a-zA-Z_:][a-zA-Z0-9_:]*");
@@ -23,10 +23,14 @@ public final class PrometheusText {
             Pattern.compile("([a-zA-Z_][a-zA-Z0-9_]*)=\"((?:[^\"\\\\\n]|\\\\[\\\\n\"])*)\"(,|$)");
     private static final Set<String> TYPES = Set.of("counter", "gauge", "histogram", "summary", "untyped");
 
-    /** @param name with its suffix */
+    /**
+     * One sample.
+     *
+     * @param name the metric name, including any suffix
+     */
     public record Sample(String name, Map<String, String> labels, double value) {}
 
-    /** All samples under one name. */
+    /** All samples of one metric. */
     public static final class Family {
         public final String name;
         public String type = "untyped";
@@ -45,11 +49,15 @@ public final class PrometheusText {
 
     private PrometheusText() {}
 
-    /** @throws IllegalArgumentException with the line that is wrong */
+    /**
+     * Parses a scrape.
+     *
+     * @throws IllegalArgumentException with the invalid line
+     */
     public static Map<String, Family> parse(String text) {
         PrometheusText parser = new PrometheusText();
         if (!text.endsWith("\n")) {
-            throw new IllegalArgumentException("the last line does not end");
+            throw new IllegalArgumentException("the last line has no line break");
         }
         for (String line : text.split("\n", -1)) {
             try {
@@ -77,7 +85,7 @@ public final class PrometheusText {
         }
     }
 
-    /** Their lines stand together, and only once. */
+    /** Returns the family of a line. The lines of a family must be contiguous. */
     private Family family(String name) {
         require(NAME.matcher(name).matches());
         if (!current.name.equals(name)) {
@@ -148,12 +156,12 @@ public final class PrometheusText {
             }
             require(
                     buckets.containsKey(Double.POSITIVE_INFINITY) && Objects.equals(counts.get(labels), before),
-                    family.name + labels + " has a count that its buckets do not have");
+                    family.name + labels + " has a count that does not match its buckets");
         });
     }
 
     private static void require(boolean holds) {
-        require(holds, "not in the format");
+        require(holds, "invalid format");
     }
 
     private static void require(boolean holds, String what) {

@@ -23,7 +23,7 @@ class TopicMetersTest {
     }
 
     @Test
-    void beyondTheLimitTopicsShareOneSeries() {
+    void topicsBeyondLimitShareOneSeries() {
         produce("a", 1);
         produce("b", 2);
         produce("c", 3);
@@ -38,7 +38,7 @@ class TopicMetersTest {
     }
 
     @Test
-    void theSeriesOfADeletedTopicIsGoneAndItsPlaceIsFree() {
+    void deletedTopicLosesItsSeriesAndFreesItsSlot() {
         produce("a", 1);
         produce("b", 1);
 
@@ -52,7 +52,7 @@ class TopicMetersTest {
     }
 
     @Test
-    void aTopicOfTheNameThatStandsForOthersTakesNoPlace() {
+    void topicNamedLikeSharedSeriesTakesNoSlot() {
         produce("_other", 1);
 
         assertThat(topics.isOwn("_other")).isFalse();

@@ -8,7 +8,7 @@ class BrokerProcessesTest {
     private final BrokerProcesses<String> processes = new BrokerProcesses<>();
 
     @Test
-    void aBrokerCanBeReachedWhileOneOfItsProcessesCan() {
+    void brokerIsReachableWhileAnyIncarnationIs() {
         processes.seen(2, "old", true);
         processes.seen(2, "new", true);
         processes.seen(2, "old", false);
@@ -21,7 +21,7 @@ class BrokerProcessesTest {
     }
 
     @Test
-    void aProcessThatLeavesDoesNotTakeAnotherOfTheSameIdAlong() {
+    void removingOneIncarnationKeepsOtherWithSameId() {
         processes.seen(2, "a", true);
         processes.seen(2, "b", true);
         processes.left(2, "b");

@@ -56,21 +56,21 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void aReadyLeaderOfThisBrokerIsFound() {
+    void readyLocalLeaderIsFound() {
         observe(3, OptionalInt.of(SELF), here);
 
         assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(SELF), here, true));
     }
 
     @Test
-    void aLeaderElsewhereIsFoundByItsClaim() {
+    void remoteLeaderIsFoundByItsClaim() {
         claim(3, there);
 
         assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(OTHER), there, true));
     }
 
     @Test
-    void theHighestTermWinsWhateverTheOrder() {
+    void highestTermWinsInAnyOrder() {
         claim(5, there);
         observe(4, OptionalInt.of(SELF), here);
         claim(3, there);
@@ -82,7 +82,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void aFollowerThatLearnsOfTheSameTermDoesNotHideWhereTheLeaderIs() {
+    void followerObservationOfSameTermKeepsLeaderRef() {
         claim(3, there);
         observe(3, OptionalInt.of(OTHER), null);
         sync();
@@ -91,9 +91,9 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void aFollowerThatMissesItsLeaderForAMomentDoesNotHideWhereTheLeaderIs() {
+    void followerThatBrieflyLosesLeaderKeepsLeaderRef() {
         claim(3, there);
-        observe(3, OptionalInt.empty(), null); // it asked for votes before a new term, and got none
+        observe(3, OptionalInt.empty(), null); // it started a pre-vote and lost
         observe(3, OptionalInt.of(OTHER), null);
         sync();
 
@@ -101,7 +101,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void aLaterTermWithoutALeaderMakesRequestsWait() {
+    void laterTermWithoutLeaderMakesRequestsWait() {
         claim(3, there);
         observe(4, OptionalInt.empty(), null);
         sync();
@@ -110,7 +110,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void aLeaderThatStepsDownIsWithdrawnEverywhere() {
+    void leaderThatStepsDownIsWithdrawnEverywhere() {
         register(peer);
         observe(3, OptionalInt.of(SELF), here);
         assertThat(nextClaim(peer).ref()).isEqualTo(here);
@@ -123,7 +123,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void aDirectorySeenForTheFirstTimeGetsAllThatLeadHere() {
+    void newDirectoryGetsAllLocalClaims() {
         observe(3, OptionalInt.of(SELF), here);
         TestProbe<LeaderDirectory.Command> late = KIT.createTestProbe();
 
@@ -133,7 +133,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void anUnreachableBrokersLeadersAreNotUsedUntilItIsBack() {
+    void leadersOnUnreachableBrokerAreNotUsedUntilItReturns() {
         claim(3, there);
 
         directory.tell(new LeaderDirectory.Reachability(OTHER, false));
@@ -146,7 +146,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void aBrokerThatIsGoneTakesItsLeadersWithIt() {
+    void leadersOnRemovedBrokerAreDropped() {
         claim(3, there);
 
         directory.tell(new LeaderDirectory.Gone(OTHER));
@@ -157,7 +157,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void aDeletedTopicIsForgotten() {
+    void deletedTopicIsRemoved() {
         claim(3, there);
 
         directory.tell(new LeaderDirectory.Forget(Set.of(7L)));
@@ -167,7 +167,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void claimsSurviveTheWayToAnotherBroker() {
+    void claimsAreSerializable() {
         LeaderDirectory.Claim leads = new LeaderDirectory.Claim(7, 0, 3, OTHER, there);
         LeaderDirectory.Claim gaveUp = new LeaderDirectory.Claim(7, 1, 3, OTHER, null);
 
@@ -177,7 +177,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void whatGotLostOnTheWayIsToldAgain() {
+    void unacknowledgedClaimsAreResent() {
         register(peer);
         observe(3, OptionalInt.of(SELF), here);
         LeaderDirectory.Claims lost = peer.expectMessageClass(LeaderDirectory.Claims.class);
@@ -188,11 +188,11 @@ class LeaderDirectoryTest {
 
         ManualTime.get(KIT.system()).timePasses(Duration.ofSeconds(10));
         observe(4, OptionalInt.of(SELF), here);
-        assertThat(nextClaim(peer).term()).as("nothing in between").isEqualTo(4);
+        assertThat(nextClaim(peer).term()).as("no resend after the acknowledgement").isEqualTo(4);
     }
 
     @Test
-    void whatHappensMeanwhileIsToldTogetherWhenTheOtherHasHeard() {
+    void claimsAreCoalescedWhileBatchIsInFlight() {
         register(peer);
         observe(3, OptionalInt.of(SELF), here);
         LeaderDirectory.Claims first = peer.expectMessageClass(LeaderDirectory.Claims.class);
@@ -206,7 +206,7 @@ class LeaderDirectoryTest {
     }
 
     @Test
-    void whoTellsHearsThatItHasArrived() {
+    void receivedClaimsAreAcknowledged() {
         directory.tell(new LeaderDirectory.Claims(
                 "c", 12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, there)), peer.ref()));
 
@@ -245,7 +245,7 @@ class LeaderDirectoryTest {
         return view.leaderOf(PARTITION).orElseThrow();
     }
 
-    /** Everything told before has been handled. */
+    /** Waits until the directory has processed all earlier messages. */
     private void sync() {
         TestProbe<LeaderChanged> probe = KIT.createTestProbe();
         directory.tell(new LeaderDirectory.Subscribe(probe.ref()));
@@ -255,7 +255,7 @@ class LeaderDirectoryTest {
         probe.expectMessage(new LeaderChanged(marker));
     }
 
-    /** And answers it. */
+    /** Receives the next claim and acknowledges it. */
     private LeaderDirectory.Claim nextClaim(TestProbe<LeaderDirectory.Command> by) {
         LeaderDirectory.Claims claims = by.expectMessageClass(LeaderDirectory.Claims.class);
         directory.tell(new LeaderDirectory.Heard(claims.number(), by.ref()));

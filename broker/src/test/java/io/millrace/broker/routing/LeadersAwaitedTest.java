@@ -22,7 +22,7 @@ class LeadersAwaitedTest {
     });
 
     @Test
-    void aLookAfterEachElectionCostsNotMuchMoreThanOneLookAtAllPartitions() {
+    void checkingAfterEachElectionTakesLinearTimeOverall() {
         List<Integer> order = IntStream.range(0, PARTITIONS).boxed().collect(Collectors.toList());
         Collections.shuffle(order, new Random(1));
         for (int partition : order) {
@@ -34,7 +34,7 @@ class LeadersAwaitedTest {
     }
 
     @Test
-    void aLeaderThatIsLostMeanwhileIsMissed() {
+    void leaderLostBetweenChecksIsDetected() {
         led.set(0, PARTITIONS - 1);
         assertThat(allLed.getAsBoolean()).isFalse();
         led.clear(7);

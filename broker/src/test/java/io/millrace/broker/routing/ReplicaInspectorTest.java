@@ -27,7 +27,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** Broker 3 cannot be reached. */
+/** Tests the inspector in a cluster in which broker 3 is unreachable. */
 class ReplicaInspectorTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             ManualTime.config().withFallback(ConfigFactory.parseString("akka.actor.provider = local")));
@@ -76,7 +76,7 @@ class ReplicaInspectorTest {
     }
 
     @Test
-    void thousandsAreAskedSoManyOfABrokerAtATime() {
+    void queriesInFlightAreLimitedPerBroker() {
         List<ReplicaId> replicas = Stream.concat(partitionsOn(1, 3_000).stream(), partitionsOn(2, 3_000).stream())
                 .toList();
         CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> answer = inspect(replicas);
@@ -98,7 +98,7 @@ class ReplicaInspectorTest {
     }
 
     @Test
-    void aBrokerThatDoesNotAnswerKeepsNoneOfTheOthersFromBeingAskedAndWhatIsKnownWhenTimeIsOverIsTold() {
+    void unresponsiveBrokerDoesNotBlockOthersAndTimeoutReturnsPartialResult() {
         int many = 2 * ReplicaInspector.OPEN_MAX;
         List<ReplicaId> replicas = new ArrayList<>(partitionsOn(1, many));
         replicas.addAll(partitionsOn(2, many));
@@ -118,7 +118,7 @@ class ReplicaInspectorTest {
     }
 
     @Test
-    void whatCannotBeReachedIsKnownAtOnceAndSoIsNothing() {
+    void unreachableOrEmptyInspectionCompletesImmediately() {
         assertThat(inspect(partitionsOn(3, 1_000)).join())
                 .hasSize(1_000)
                 .allSatisfy((replica, status) -> assertThat(status).isEmpty());

@@ -64,7 +64,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aRequestGoesToTheLeaderAndItsAnswerComesBack() throws Exception {
+    void requestGoesToLeaderAndResponseIsReturned() throws Exception {
         lead(1, 1, first);
 
         Call call = produce(10);
@@ -78,7 +78,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void requestsWaitForALeaderAndAreSentInOrder() {
+    void requestsWaitForLeaderAndAreSentInOrder() {
         produce(1);
         produce(2);
         lead(1, 1, first);
@@ -88,7 +88,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void notLeaderIsAskedAgainAfterAMomentAndOrderIsKept() {
+    void notLeaderIsRetriedAfterDelayInOrder() {
         lead(1, 1, first);
         produce(1);
         produce(2);
@@ -105,7 +105,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aRequestBehindOneThatWaitsDoesNotOvertakeIt() {
+    void requestDoesNotOvertakeWaitingOne() {
         lead(1, 1, first);
         produce(1);
         PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
@@ -119,9 +119,9 @@ class RequestRouterTest {
         assertThat(sizesSentTo(second, 2)).containsExactly(1, 2);
     }
 
-    /** Who leads now may be seen before it is said that somebody else does. */
+    /** The router may read a new leader from the view before it gets the change notification. */
     @Test
-    void norWhenThereIsAnotherLeaderAndTheFirstOneHasYetToRefuseIt() {
+    void requestDoesNotOvertakeOneStillAtOldLeader() {
         lead(1, 1, first);
         produce(1);
         PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
@@ -135,7 +135,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aProduceWhoseLeaderIsReplacedHasAnUnknownOutcomeAtOnce() {
+    void produceFailsWithUnknownOutcomeWhenLeaderIsReplaced() {
         lead(1, 1, first);
         Call call = produce(1);
         first.expectMessageClass(PartitionCommand.Produce.class);
@@ -147,7 +147,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aProduceWhoseLeaderIsOutOfReachHasAnUnknownOutcomeAtOnce() {
+    void produceFailsWithUnknownOutcomeWhenLeaderIsUnreachable() {
         lead(1, 1, first);
         Call call = produce(1);
         first.expectMessageClass(PartitionCommand.Produce.class);
@@ -159,7 +159,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aReadWhoseLeaderIsReplacedIsSentToTheNextOne() throws Exception {
+    void readIsRetriedAtNewLeader() throws Exception {
         lead(1, 1, first);
         Call call = gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         assertThat(first.expectMessageClass(PartitionCommand.Fetch.class).maxWaitMillis())
@@ -169,13 +169,13 @@ class RequestRouterTest {
         lead(2, 2, second);
 
         PartitionCommand.Fetch again = second.expectMessageClass(PartitionCommand.Fetch.class);
-        assertThat(again.maxWaitMillis()).as("what is left of the wait").isEqualTo(400);
+        assertThat(again.maxWaitMillis()).as("the remaining wait").isEqualTo(400);
         again.replyTo().tell(new PartitionReply.Fetched(again.requestId(), LogSlice.EMPTY, 0, 5));
         assertThat(answer(call)).isInstanceOf(PartitionReply.Fetched.class);
     }
 
     @Test
-    void whatMayBeRepeatedGoesToTheNextLeaderAndWhatMayNotHasAnUnknownOutcome() throws Exception {
+    void onlyRetriableRequestIsResentAfterUnknownOutcome() throws Exception {
         lead(1, 1, first);
         Call again = gateway.send(TARGET, new Request.Coordinate(Payload.EMPTY, 600, true, true), TIMEOUT);
         Call once = gateway.send(TARGET, new Request.Coordinate(Payload.EMPTY, 0, false, true), TIMEOUT);
@@ -189,13 +189,13 @@ class RequestRouterTest {
         lead(2, 2, second);
 
         var repeated = second.expectMessageClass(PartitionCommand.Coordinate.class);
-        assertThat(repeated.maxWaitMillis()).as("what is left of the wait").isEqualTo(400);
+        assertThat(repeated.maxWaitMillis()).as("the remaining wait").isEqualTo(400);
         repeated.replyTo().tell(new PartitionReply.Coordinated(repeated.requestId(), Payload.EMPTY));
         assertThat(answer(again)).isInstanceOf(PartitionReply.Coordinated.class);
     }
 
     @Test
-    void aDeadlineWithoutALeaderSaysSoWithAHint() {
+    void timeoutWithoutReadyLeaderReturnsLeaderHint() {
         view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(3), null, true));
         Call call = produce(1);
 
@@ -207,7 +207,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aDeadlineAfterAProduceWasSentHasAnUnknownOutcome() {
+    void timeoutAfterProduceWasSentMeansUnknownOutcome() {
         lead(1, 1, first);
         Call call = produce(1);
         first.expectMessageClass(PartitionCommand.Produce.class);
@@ -218,7 +218,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aRequestThatComesTooLateIsNotSent() {
+    void expiredRequestIsNotSent() {
         lead(1, 1, first);
         clock.set(TIMEOUT + 1);
 
@@ -229,7 +229,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void eachDeadlineIsKeptThoughOnlyTheEarliestHasATimer() {
+    void everyDeadlineFiresWithSingleTimer() {
         Call late = gateway.send(TARGET, OFFSETS, 300);
         Call early = gateway.send(TARGET, OFFSETS, 100);
 
@@ -241,7 +241,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aFailedReplicaIsWaitedOutAndNamedAtTheDeadline() {
+    void replicaFailureIsRetriedAndReportedAtDeadline() {
         lead(1, 1, first);
         Call call = produce(1);
         PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
@@ -255,7 +255,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void whatTheLeaderRefusesIsPassedOn() {
+    void leaderErrorsArePassedOn() {
         lead(1, 1, first);
         Call overloaded = produce(1);
         PartitionCommand.Produce p = first.expectMessageClass(PartitionCommand.Produce.class);
@@ -282,7 +282,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void whatIsPendingIsBoundedInBytesAndInRequests() {
+    void pendingBytesAndRequestsAreLimited() {
         Call large = produce(PENDING_BYTES_MAX);
         Call tooMuch = produce(1);
         assertThat(failure(tooMuch)).isInstanceOf(Failure.Overloaded.class);
@@ -296,7 +296,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void whoWaitsForRecordsIsNotInTheWayOfWhoBringsSome() {
+    void waitingFetchesDoNotBlockProduces() {
         for (int i = 0; i < PENDING_REQUESTS_MAX; i++) {
             gateway.send(TARGET, new Request.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         }
@@ -306,7 +306,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aCancelledRequestIsLetGoOf() {
+    void cancelledRequestIsReleased() {
         Call call = produce(50);
         call.cancel();
         awaitNothingPending();
@@ -318,9 +318,12 @@ class RequestRouterTest {
         assertThat(other.answer().toCompletableFuture()).isNotDone();
     }
 
-    /** Found by a user: streams that were ended for want of room made room with that, while their records filled the heap. */
+    /**
+     * Regression test. Streams that were cancelled for lack of memory released their share at once, while their records
+     * still filled the heap.
+     */
     @Test
-    void aCancelledWriteThatALeaderHasIsCountedUntilThatAnswersAndIsNotSentAgain() {
+    void cancelledWriteAtLeaderIsCountedUntilResponseAndNotRetried() {
         lead(1, 1, first);
         Call call = produce(50);
         PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
@@ -342,7 +345,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aReadThatAnyReplicaMayAnswerIsAskedOfTheOneHere() throws Exception {
+    void followerReadGoesToLocalReplica() throws Exception {
         lead(1, 1, first);
         hasReplicaHere = true;
         Call call = gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);
@@ -358,7 +361,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void whatTheReplicaHereDoesNotAnswerTheLeaderIsAsked() throws Exception {
+    void followerReadFallsBackToLeader() throws Exception {
         lead(1, 1, first);
         hasReplicaHere = true;
         for (boolean failed : new boolean[] {false, true}) {
@@ -377,7 +380,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void withoutAReplicaHereOrIfOnlyTheLeaderMayTheLeaderIsAsked() {
+    void readGoesToLeaderWithoutLocalReplicaOrFollowerOptIn() {
         lead(1, 1, first);
         gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);
         first.expectMessageClass(PartitionCommand.Fetch.class);
@@ -388,7 +391,7 @@ class RequestRouterTest {
     }
 
     @Test
-    void aCancelledFetchIsLetGoOfWhereItWaits() {
+    void cancelledFetchIsAbandonedAtItsReplica() {
         lead(1, 1, first);
         Call atLeader = gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         PartitionCommand.Fetch sent = first.expectMessageClass(PartitionCommand.Fetch.class);
@@ -430,7 +433,9 @@ class RequestRouterTest {
         TIME.timePasses(Duration.ofMillis(millis));
     }
 
-    /** Everything told to the router so far has been handled: it answers a request that is too late at once. */
+    /**
+     * Waits until the router has processed all earlier messages. It relies on an expired request failing immediately.
+     */
     private void settle() {
         Call marker = gateway.send(new PartitionTarget("marker", 99, 0), OFFSETS, Long.MIN_VALUE);
         failure(marker);

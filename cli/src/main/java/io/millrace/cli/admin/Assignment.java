@@ -5,24 +5,23 @@ import java.util.List;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
-/** Which brokers shall hold new partitions, as {@code --assign 0=1,2,3 --assign 1=2,3,1} says it. */
+/** The parser for the replica assignment of new partitions, such as {@code --assign 0=1,2,3 --assign 1=2,3,1}. */
 final class Assignment {
-    static final String DESCRIPTION = "The brokers that shall hold a partition, the preferred leader first, such as"
-            + " 0=1,2,3; once for each new partition. Default: the cluster chooses.";
+    static final String DESCRIPTION = "Place a partition on the given brokers, preferred leader first, for example 0=1,2,3." + " Repeat for each new partition. Default: automatic placement.";
 
     private Assignment() {}
 
     /**
-     * By partition, one after the other without a gap.
+     * Returns the broker ids by partition. The partition numbers must be consecutive.
      *
-     * @throws IllegalArgumentException that tells the user what is wrong
+     * @throws IllegalArgumentException with a message for the user if the input is invalid
      */
     static NavigableMap<Integer, List<Integer>> parse(List<String> given) {
         NavigableMap<Integer, List<Integer>> parsed = new TreeMap<>();
         for (String text : given) {
             if (!text.matches("[0-9]{1,6}=[0-9]{1,9}(,[0-9]{1,9})*")) {
                 throw new IllegalArgumentException(
-                        "--assign " + text + " is not PARTITION=BROKER,BROKER..., such as 0=1,2,3");
+                        "invalid --assign '" + text + "': expected PARTITION=BROKER[,BROKER...], for example 0=1,2,3");
             }
             int equals = text.indexOf('=');
             int partition = Integer.parseInt(text.substring(0, equals));
@@ -30,12 +29,12 @@ final class Assignment {
                     .map(Integer::valueOf)
                     .toList();
             if (parsed.put(partition, brokers) != null) {
-                throw new IllegalArgumentException("--assign names partition " + partition + " twice");
+                throw new IllegalArgumentException("--assign lists partition " + partition + " twice");
             }
         }
         if (!parsed.isEmpty() && parsed.lastKey() - parsed.firstKey() >= parsed.size()) {
             throw new IllegalArgumentException(
-                    "--assign leaves out a partition between " + parsed.firstKey() + " and " + parsed.lastKey());
+                    "--assign skips a partition between " + parsed.firstKey() + " and " + parsed.lastKey() + "; partition numbers must be consecutive");
         }
         return parsed;
     }

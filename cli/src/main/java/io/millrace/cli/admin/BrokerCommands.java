@@ -24,14 +24,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code millrace broker …}: the commands that start and manage brokers. */
+/** The {@code millrace broker} commands, which start and manage brokers. */
 @Command(
         name = "broker",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
         description = "Start, list, configure, drain and decommission brokers.")
 public final class BrokerCommands implements Callable<Integer> {
-    private static final String MOVES_GO_ON = "interrupted; the moves go on";
+    private static final String MOVES_GO_ON = "interrupted; the reassignments continue in the background";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -56,9 +56,9 @@ public final class BrokerCommands implements Callable<Integer> {
     @Command(
             name = "list",
             mixinStandardHelpOptions = true,
-            description = "Show the brokers, how many replicas each has, and which of them are drained.")
+            description = "List the brokers with their state, replica counts and drain progress.")
     static final class ListAll extends ClientCommand {
-        @Option(names = "--json", description = "Print one JSON document instead of a table.")
+        @Option(names = "--json", description = "Print JSON instead of a table.")
         private boolean json;
 
         ListAll(Console console) {
@@ -99,9 +99,9 @@ public final class BrokerCommands implements Callable<Integer> {
                 out.writeStringField("rack", broker.rack().orElse(""));
                 out.writeNumberField("replicas", broker.replicas());
                 out.writeNumberField("leaders", broker.leaders());
-                out.writeNumberField("moving", broker.moving());
-                out.writeBooleanField("votesOnMetadata", broker.votesOnMetadata());
-                out.writeStringField("waitsFor", broker.waitsFor());
+                out.writeNumberField("reassigning", broker.moving());
+                out.writeBooleanField("metadataVoter", broker.votesOnMetadata());
+                out.writeStringField("blockedReason", broker.blockedReason());
                 out.writeEndObject();
             }
             out.writeEndArray();
@@ -109,7 +109,7 @@ public final class BrokerCommands implements Callable<Integer> {
         }
     }
 
-    /** How far the draining of a broker is, to stand behind its state; empty if it is not drained. */
+    /** Returns the drain progress as a suffix for the broker's state, or an empty string if it is not draining. */
     static String drained(BrokerListing broker) {
         if (!broker.draining()) {
             return "";
@@ -117,15 +117,15 @@ public final class BrokerCommands implements Callable<Integer> {
         return broker.replicas() == 0 ? ", drained" : ", draining: " + broker.replicas() + " left";
     }
 
-    /** One line for each broker whose draining does not go on. */
+    /** Returns one line for each broker whose drain is blocked. */
     static String waiting(List<BrokerListing> brokers) {
         return brokers.stream()
-                .filter(broker -> !broker.waitsFor().isEmpty())
-                .map(broker -> "the drain of broker " + broker.id() + " waits: " + broker.waitsFor() + "\n")
+                .filter(broker -> !broker.blockedReason().isEmpty())
+                .map(broker -> "the drain of broker " + broker.id() + " is blocked: " + broker.blockedReason() + "\n")
                 .collect(Collectors.joining());
     }
 
-    /** The one that is meant. */
+    /** Looks up a broker by id. */
     private static Optional<BrokerListing> find(MillraceClient client, int broker) {
         return client.admin().listBrokers().stream()
                 .filter(listed -> listed.id() == broker)
@@ -133,21 +133,20 @@ public final class BrokerCommands implements Callable<Integer> {
     }
 
     /**
-     * Whether it is, by this look.
+     * Returns whether the broker is draining.
      *
-     * @param before by the last one; who is asked first may not know it yet
-     * @throws CliException if somebody has ended it meanwhile
+     * @param wasDraining the result of the previous check; at first, the responding broker may not know about the drain
+     *     yet
+     * @throws CliException if the drain was cancelled since the previous check
      */
     static boolean isDraining(BrokerListing broker, boolean before) {
         if (before && !broker.draining()) {
-            throw new CliException("broker " + broker.id()
-                    + " is not drained any more: somebody has ended that ('broker undrain'). It holds "
-                    + Text.count(broker.replicas(), "replica", "replicas"));
+            throw new CliException("the drain of broker " + broker.id() + " was cancelled with 'millrace broker undrain'; it still hosts " + Text.count(broker.replicas(), "replica", "replicas"));
         }
         return broker.draining();
     }
 
-    /** Why it had better run on although it is empty: of the metadata's voters a majority has to be left. */
+    /** Returns a warning if stopping the drained broker would leave the metadata quorum without a majority. */
     static Optional<String> whyNeeded(List<BrokerListing> brokers, int broker) {
         List<BrokerListing> voters =
                 brokers.stream().filter(BrokerListing::votesOnMetadata).toList();
@@ -155,12 +154,11 @@ public final class BrokerCommands implements Callable<Integer> {
                 .filter(voter -> voter.alive() && voter.id() != broker)
                 .count();
         return voters.stream().anyMatch(voter -> voter.id() == broker) && left <= voters.size() / 2
-                ? Optional.of("but do not stop it now, since of the " + voters.size()
-                        + " brokers that vote on the cluster's metadata only " + left + " would be left")
+                ? Optional.of("do not stop it yet, because only " + left + " of the " + voters.size() + " metadata voters would remain")
                 : Optional.empty();
     }
 
-    /** Says how much is left each time that it is less, and what is in the way, until nothing is left. */
+    /** Waits until the broker hosts no replicas. Reports progress and anything that blocks the drain. */
     private static void awaitEmpty(Console console, MillraceClient client, int broker) {
         int told = -1;
         boolean wasDraining = false;
@@ -176,9 +174,8 @@ public final class BrokerCommands implements Callable<Integer> {
                 console.report("broker " + broker + ": " + Text.count(left, "replica", "replicas") + " left\n");
                 told = left;
             }
-            notice.look(found.map(BrokerListing::waitsFor).orElse("")).ifPresent(waitsFor -> console.err()
-                    .println("millrace: " + waitsFor
-                            + "; 'millrace cluster status' says what is wrong, 'broker undrain' ends the drain"));
+            notice.look(found.map(BrokerListing::blockedReason).orElse("")).ifPresent(blockedReason -> console.err()
+                    .println("millrace: " + blockedReason + "; run 'millrace cluster status' for details, or 'millrace broker undrain' to cancel the drain"));
             ClientCommand.pause(MOVES_GO_ON);
         }
     }
@@ -187,17 +184,15 @@ public final class BrokerCommands implements Callable<Integer> {
             name = "drain",
             mixinStandardHelpOptions = true,
             description =
-                    "Hand over all that a broker leads, move its replicas to others, a few at a time, and place none on it any more; then it"
-                            + " is safe to stop. Producers and consumers go on. Ending this command does not end the moves:"
-                            + " 'undrain' does.")
+                    "Move all leaders and replicas off a broker so that it can be stopped safely. Replicas move a few at a time," + " and the broker gets no new ones. Producers and consumers keep running. The drain continues if you" + " interrupt this command; cancel it with 'undrain'.")
     static final class Drain extends ClientCommand {
-        @Parameters(paramLabel = "BROKER", description = "Its id.")
+        @Parameters(paramLabel = "BROKER", description = "Broker id.")
         private int broker;
 
-        @Option(names = "--dry-run", description = "Only show what would be moved, and why.")
+        @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
         private boolean dryRun;
 
-        @Option(names = "--no-wait", description = "Do not wait until it is empty.")
+        @Option(names = "--no-wait", description = "Return immediately instead of waiting for the drain to finish.")
         private boolean noWait;
 
         Drain(Console console) {
@@ -209,8 +204,7 @@ public final class BrokerCommands implements Callable<Integer> {
             MovePrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
             if (!dryRun && !noWait) {
                 awaitEmpty(console, client, broker);
-                console.print("broker " + broker + " holds nothing: "
-                        + whyNeeded(client.admin().listBrokers(), broker).orElse("it is safe to stop") + "\n");
+                console.print("broker " + broker + " has no replicas left: " + whyNeeded(client.admin().listBrokers(), broker).orElse("it is safe to stop") + "\n");
             }
         }
     }
@@ -219,9 +213,9 @@ public final class BrokerCommands implements Callable<Integer> {
             name = "undrain",
             mixinStandardHelpOptions = true,
             description =
-                    "Let a broker have replicas again. What was moved off it stays where it is; what is under way goes back.")
+                    "Cancel a drain and allow replicas on the broker again. Reassignments in progress are reverted;" + " completed ones are not.")
     static final class Undrain extends ClientCommand {
-        @Parameters(paramLabel = "BROKER", description = "Its id.")
+        @Parameters(paramLabel = "BROKER", description = "Broker id.")
         private int broker;
 
         Undrain(Console console) {
@@ -231,7 +225,7 @@ public final class BrokerCommands implements Callable<Integer> {
         @Override
         protected void run(MillraceClient client) {
             client.admin().undrainBroker(broker);
-            console.print("broker " + broker + " may have replicas again\n");
+            console.print("broker " + broker + " accepts replicas again\n");
         }
     }
 
@@ -239,12 +233,12 @@ public final class BrokerCommands implements Callable<Integer> {
             name = "decommission",
             mixinStandardHelpOptions = true,
             description =
-                    "Let a broker go for good: drain it, wait until it is stopped, and forget it. A metadata voter is replaced by another broker first.")
+                    "Remove a broker permanently: drain it, wait until you stop it, and unregister it." + " If it is a metadata voter, another broker replaces it first.")
     static final class Decommission extends ClientCommand {
-        @Parameters(paramLabel = "BROKER", description = "Its id.")
+        @Parameters(paramLabel = "BROKER", description = "Broker id.")
         private int broker;
 
-        @Option(names = "--dry-run", description = "Only show what would be moved, and why.")
+        @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
         private boolean dryRun;
 
         Decommission(Console console) {
@@ -267,13 +261,13 @@ public final class BrokerCommands implements Callable<Integer> {
                 ClientCommand.pause(MOVES_GO_ON);
             }
             if (find(client, broker).filter(BrokerListing::alive).isPresent()) {
-                console.report("broker " + broker + " holds nothing: stop it now\n");
+                console.report("broker " + broker + " has no replicas left: stop it now to finish decommissioning\n");
             }
             while (find(client, broker).filter(BrokerListing::alive).isPresent()) {
                 ClientCommand.pause(MOVES_GO_ON);
             }
             client.admin().unregisterBroker(broker);
-            console.print("broker " + broker + " is gone\n");
+            console.print("broker " + broker + " is decommissioned\n");
         }
 
         private boolean isVoter(MillraceClient client) {

@@ -17,13 +17,13 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code millrace cluster}. */
+/** The {@code millrace cluster} command and its rebalancing subcommands. */
 @Command(
         name = "cluster",
         mixinStandardHelpOptions = true,
-        description = "Show the brokers, which of them are up, and which one runs the controller; 'status' shows more.")
+        description = "Show the brokers and the controller, check the cluster's health, and rebalance it.")
 public final class ClusterCommand extends ClientCommand {
-    @Option(names = "--json", description = "Print one JSON document instead of a table.")
+    @Option(names = "--json", description = "Print JSON instead of a table.")
     private boolean json;
 
     private ClusterCommand(Console console) {
@@ -57,9 +57,9 @@ public final class ClusterCommand extends ClientCommand {
     @Command(
             name = "rebalance-leaders",
             mixinStandardHelpOptions = true,
-            description = "Move leaders, all at once, until brokers carry about the same, by number and by load.")
+            description = "Balance partition leaders across the brokers by count and load. All leadership transfers start at once.")
     static final class RebalanceLeaders extends ClientCommand {
-        @Option(names = "--dry-run", description = "Only show what would be moved, and why.")
+        @Option(names = "--dry-run", description = "Show the planned leadership transfers without starting them.")
         private boolean dryRun;
 
         RebalanceLeaders(Console console) {
@@ -81,7 +81,7 @@ public final class ClusterCommand extends ClientCommand {
                     .forEach(share ->
                             brokers.row(share.broker(), Text.percent(share.before()), Text.percent(share.after())));
             return plan.moves().isEmpty()
-                    ? "leaders are as even as they can be\n" + brokers
+                    ? "leaders are already balanced\n" + brokers
                     : (dryRun ? "would move " : "moving ")
                             + Text.count(plan.moves().size(), "leader", "leaders") + "\n" + moves + brokers;
         }
@@ -91,13 +91,12 @@ public final class ClusterCommand extends ClientCommand {
             name = "rebalance-replicas",
             mixinStandardHelpOptions = true,
             description =
-                    "Move replicas, a few at a time, until brokers carry about the same for their capacity, by number and by"
-                            + " what is written and kept: above all after a broker was added. 'broker list' shows how far it is.")
+                    "Balance replicas across the brokers by count, write rate and size, relative to each broker's capacity." + " Use it after adding a broker. Replicas move a few at a time; follow the progress with" + " 'millrace broker list'.")
     static final class RebalanceReplicas extends ClientCommand {
-        @Option(names = "--dry-run", description = "Only show what would be moved, and why.")
+        @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
         private boolean dryRun;
 
-        @Option(names = "--stop", description = "Begin nothing more, and undo what is under way.")
+        @Option(names = "--stop", description = "Stop a running rebalance and revert its reassignments in progress.")
         private boolean stop;
 
         RebalanceReplicas(Console console) {
@@ -107,7 +106,7 @@ public final class ClusterCommand extends ClientCommand {
         @Override
         protected void check() {
             if (stop && dryRun) {
-                throw wrongUsage("--stop cannot be tried: --dry-run is given as well");
+                throw wrongUsage("--stop cannot be combined with --dry-run");
             }
         }
 
@@ -115,7 +114,7 @@ public final class ClusterCommand extends ClientCommand {
         protected void run(MillraceClient client) {
             if (stop) {
                 client.admin().stopRebalancingReplicas();
-                console.print("no more replicas are moved to even out what brokers carry\n");
+                console.print("stopped rebalancing replicas\n");
             } else {
                 console.print(told(client.admin().rebalanceReplicas(dryRun), dryRun));
             }
@@ -123,7 +122,7 @@ public final class ClusterCommand extends ClientCommand {
 
         static String told(ReplicaPlan plan, boolean dryRun) {
             return plan.moves().isEmpty()
-                    ? "replicas are as even as they can be\n" + MovePrinter.shares(plan.brokers())
+                    ? "replicas are already balanced\n" + MovePrinter.shares(plan.brokers())
                     : MovePrinter.plan(plan.moves(), plan.brokers(), dryRun);
         }
     }

@@ -26,7 +26,7 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 
-/** The cluster at one moment: what each broker says of itself, put together, for people and for programs. */
+/** A snapshot of the cluster's health, merged from the reports of all brokers. It can be rendered as text or JSON. */
 final class ClusterStatus {
     private static final int AFFECTED_SHOWN = 5;
 
@@ -37,7 +37,7 @@ final class ClusterStatus {
     private final Instant at;
     private final List<Problem> problems;
 
-    /** @param health of the brokers that have answered */
+    /** @param health the reports of the brokers that responded, by broker id */
     ClusterStatus(
             ClusterDescription cluster,
             List<BrokerListing> listings,
@@ -63,7 +63,7 @@ final class ClusterStatus {
         return problems.isEmpty() ? Status.OK : problems.get(0).severity();
     }
 
-    /** Several brokers may see the same: it is told once, with the earliest time. */
+    /** Merges problems of the same kind from several brokers, and keeps the earliest start time. */
     static List<Problem> merged(List<Problem> all) {
         Map<String, List<Problem>> kinds = new LinkedHashMap<>();
         all.forEach(problem ->
@@ -74,7 +74,10 @@ final class ClusterStatus {
                 .toList();
     }
 
-    /** Brokers name no more than the first of those affected. If they name the same, they count the same; else each counts its own. */
+    /**
+     * Merges the reports of one kind of problem. Each broker lists only the first few affected resources. If the lists
+     * overlap, the brokers count the same resources. Otherwise their counts are added.
+     */
     private static Problem together(List<Problem> seen) {
         Map<String, Affected> subjects = new LinkedHashMap<>();
         seen.stream()
@@ -93,33 +96,33 @@ final class ClusterStatus {
                         .map(Affected::since)
                         .min(Comparator.naturalOrder())
                         .orElse(first.since()),
-                first.whatToDo(),
+                first.remedy(),
                 List.copyOf(subjects.values()));
     }
 
-    /** Those that others can reach, and that did not answer us. */
+    /** Returns a problem for the brokers that their peers can reach but that did not respond to this client. */
     private Optional<Problem> silent() {
         List<Affected> silent = cluster.brokers().stream()
                 .filter(broker -> broker.alive() && !health.containsKey(broker.id()))
                 .map(broker -> new Affected(
                         "broker " + broker.id(),
-                        "does not answer at " + broker.client() + ", though others reach it",
+                        "no response at " + broker.client() + ", although other brokers can reach it",
                         at))
                 .toList();
         return problem(
-                "NO_ANSWER",
+                "NO_RESPONSE",
                 silent,
-                "Look whether its client port can be reached from here (millrace.client.advertised-host).");
+                "Check that its client port is reachable from this host, and check millrace.client.advertised-host.");
     }
 
-    private static Optional<Problem> problem(String name, List<Affected> affected, String whatToDo) {
+    private static Optional<Problem> problem(String name, List<Affected> affected, String remedy) {
         return affected.isEmpty()
                 ? Optional.empty()
                 : Optional.of(new Problem(
-                        name, Status.WARNING, affected.size(), affected.get(0).since(), whatToDo, affected));
+                        name, Status.WARNING, affected.size(), affected.get(0).since(), remedy, affected));
     }
 
-    // ------------------------------------------------------------------------------------------------- for people
+    // ------------------------------------------------------------------------------------------------ text output
 
     String text() {
         StringBuilder text = new StringBuilder();
@@ -137,16 +140,13 @@ final class ClusterStatus {
         return text.toString();
     }
 
-    /** That replicas could be spread better, if that is worth it, or that they are being spread. */
+    /** Returns a hint if a replica rebalance is in progress or recommended, and otherwise an empty string. */
     static String offer(ReplicaPlan plan) {
         if (plan.underWay()) {
-            return "\nreplicas are being evened out: 'millrace broker list' shows how far it is, 'millrace cluster"
-                    + " rebalance-replicas --stop' ends it\n";
+            return "\na replica rebalance is in progress: follow it with 'millrace broker list', or stop it with" + " 'millrace cluster rebalance-replicas --stop'\n";
         }
         return plan.advised()
-                ? "\nreplicas are uneven ("
-                        + plan.moves().get(0).reason()
-                        + "): 'millrace cluster rebalance-replicas' moves some, --dry-run shows which\n"
+                ? "\nreplicas are unbalanced (" + plan.moves().get(0).reason() + "): run 'millrace cluster rebalance-replicas', or preview it with --dry-run\n"
                 : "";
     }
 
@@ -156,7 +156,7 @@ final class ClusterStatus {
         for (BrokerDescription broker : cluster.brokers()) {
             boolean controls = cluster.controllerId().equals(OptionalInt.of(broker.id()));
             BrokerHealth known = health.get(broker.id());
-            String state = (known != null ? "up" : broker.alive() ? "no answer" : "down")
+            String state = (known != null ? "up" : broker.alive() ? "no response" : "down")
                     + (controls ? ", controller" : "")
                     + listing(broker).map(BrokerCommands::drained).orElse("");
             if (known == null) {
@@ -180,7 +180,7 @@ final class ClusterStatus {
         return Optional.ofNullable(listings.get(broker.id()));
     }
 
-    /** How many partitions of each topic a broker leads, of how many it keeps. */
+    /** Returns a table of how many partitions of each topic each broker leads and hosts. */
     private Table partitions() {
         List<String> header = new ArrayList<>(List.of("TOPIC", "PARTITIONS", "LED"));
         cluster.brokers().forEach(broker -> header.add("ON " + broker.id()));
@@ -222,10 +222,10 @@ final class ClusterStatus {
         if (problem.count() > AFFECTED_SHOWN) {
             text.append("  and ").append(problem.count() - AFFECTED_SHOWN).append(" more\n");
         }
-        return text.append("  -> ").append(problem.whatToDo()).append('\n').toString();
+        return text.append("  -> ").append(problem.remedy()).append('\n').toString();
     }
 
-    /** By the clock of whoever saw it first: never less than nothing. */
+    /** Formats an age. Clock skew between the broker and this host can make it negative, which is shown as 0. */
     private static String age(Duration age) {
         long seconds = Math.max(0, age.toSeconds());
         return seconds < 120 ? seconds + " s" : seconds < 7_200 ? seconds / 60 + " min" : seconds / 3_600 + " h";
@@ -235,7 +235,7 @@ final class ClusterStatus {
         return bytes.isEmpty() ? "-" : ByteSize.text(bytes.getAsLong());
     }
 
-    // ----------------------------------------------------------------------------------------------- for programs
+    // ------------------------------------------------------------------------------------------------ JSON output
 
     void writeTo(JsonGenerator out) throws IOException {
         out.writeStartObject();
@@ -271,7 +271,7 @@ final class ClusterStatus {
         out.writeBooleanField(
                 "draining", listing(broker).filter(BrokerListing::draining).isPresent());
         BrokerHealth known = health.get(broker.id());
-        out.writeBooleanField("answers", known != null);
+        out.writeBooleanField("responsive", known != null);
         if (known != null) {
             out.writeStringField("version", known.version());
             out.writeStringField("status", known.status().name());
@@ -313,7 +313,7 @@ final class ClusterStatus {
         out.writeStringField("severity", problem.severity().name());
         out.writeNumberField("count", problem.count());
         out.writeStringField("since", problem.since().toString());
-        out.writeStringField("whatToDo", problem.whatToDo());
+        out.writeStringField("remedy", problem.remedy());
         out.writeArrayFieldStart("affected");
         for (Affected one : problem.affected()) {
             out.writeStartObject();

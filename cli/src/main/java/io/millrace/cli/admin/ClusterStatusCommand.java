@@ -15,15 +15,15 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code millrace cluster status}. */
+/** The {@code millrace cluster status} command. */
 @Command(
         name = "status",
         mixinStandardHelpOptions = true,
         description =
-                "Show brokers, leaders, replicas and lag, and what is wrong and what to do about it: asks every broker.",
-        footer = {"", "ON 2: of a topic's partitions, broker 2 leads so many of those that it keeps."})
+                "Check the health of every broker. Shows leaders, replicas, lag, and any problems with advice on fixing them.",
+        footer = {"", "In the topic table, 1/3 in the column 'ON 2' means that broker 2 leads 1 of the 3 partitions that it hosts."})
 final class ClusterStatusCommand implements Runnable {
-    /** To the upper left corner, and nothing below. */
+    /** The ANSI sequence that moves the cursor to the top left and clears the screen. */
     private static final String CLEAR = "\u001b[H\u001b[2J";
 
     private static final String USUAL_PERIOD = "2s";
@@ -33,7 +33,7 @@ final class ClusterStatusCommand implements Runnable {
     @Mixin
     private final ConnectionOptions connection = new ConnectionOptions();
 
-    @Option(names = "--json", description = "Print one JSON document instead of tables; with --watch, one a line.")
+    @Option(names = "--json", description = "Print JSON instead of tables. With --watch, print one document per line.")
     private boolean json;
 
     @Nullable @Option(
@@ -42,7 +42,7 @@ final class ClusterStatusCommand implements Runnable {
             arity = "0..1",
             fallbackValue = USUAL_PERIOD,
             converter = ConnectionOptions.DurationConverter.class,
-            description = "Show it again and again, every " + USUAL_PERIOD + " or as often as this says, until Ctrl-C.")
+            description = "Refresh at this interval until interrupted. Default interval: " + USUAL_PERIOD + ".")
     private Duration watch;
 
     ClusterStatusCommand(Console console) {
@@ -76,16 +76,16 @@ final class ClusterStatusCommand implements Runnable {
         return json ? Json.line(status::writeTo) : status.text() + (status.isWell() ? offer(admin) : "");
     }
 
-    /** What could be done although nothing is wrong. */
+    /** Returns a rebalancing hint for a healthy cluster. */
     private static String offer(Admin admin) {
         try {
             return ClusterStatus.offer(admin.rebalanceReplicas(true));
         } catch (MillraceException e) {
-            return ""; // what is wrong since a moment ago is told the next time
+            return ""; // a new problem will show up in the next status
         }
     }
 
-    /** Whoever watches wants to see a cluster come back. */
+    /** Renders errors instead of throwing them, so that {@code --watch} keeps running until the cluster recovers. */
     private String showOrSayWhyNot(Admin admin) {
         try {
             return show(admin);

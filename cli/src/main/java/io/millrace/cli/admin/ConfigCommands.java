@@ -22,12 +22,12 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code millrace broker config …}. */
+/** The {@code millrace broker config} commands. */
 @Command(
         name = "config",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "Show how brokers are configured, and change settings while they run.")
+        description = "Show broker settings, and change dynamic settings without a restart.")
 final class ConfigCommands implements Runnable {
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -42,15 +42,15 @@ final class ConfigCommands implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(spec.commandLine(), "what to do: describe, set or unset?");
+        throw new ParameterException(spec.commandLine(), "missing command: describe, set or unset");
     }
 
-    /** One broker, or all. */
+    /** The scope of a command, which is either one broker or all brokers. */
     private static final class Whose {
-        @Option(names = "--broker", paramLabel = "N", required = true, description = "Of this broker only.")
+        @Option(names = "--broker", paramLabel = "N", required = true, description = "Select one broker by id.")
         private @Nullable Integer broker;
 
-        @Option(names = "--all", required = true, description = "Of all brokers that have none of their own.")
+        @Option(names = "--all", required = true, description = "Select the cluster-wide overrides, which apply to brokers without an override of their own.")
         private boolean all;
 
         OptionalInt broker() {
@@ -66,13 +66,12 @@ final class ConfigCommands implements Runnable {
             name = "describe",
             mixinStandardHelpOptions = true,
             description =
-                    "Show what was set while brokers run or, with --broker, all settings of one broker as they hold now,"
-                            + " who said so, and which of them can be changed while it runs.")
+                    "Show the dynamic overrides. With --broker, show all effective settings of that broker, where each value" + " comes from, and whether it can be changed without a restart.")
     static final class Describe extends ClientCommand {
         @ArgGroup
         private Whose whose = new Whose();
 
-        @Option(names = "--json", description = "Print one JSON document instead of a table.")
+        @Option(names = "--json", description = "Print JSON instead of a table.")
         private boolean json;
 
         Describe(Console console) {
@@ -90,21 +89,21 @@ final class ConfigCommands implements Runnable {
         }
 
         static Table settings(BrokerConfig config) {
-            Table table = new Table("SETTING", "VALUE", "ORIGIN", "WHERE", "CHANGE");
+            Table table = new Table("SETTING", "VALUE", "ORIGIN", "LOCATION", "CHANGE");
             for (BrokerConfig.Setting setting : config.settings()) {
                 table.row(
                         setting.key(),
                         setting.value(),
                         setting.origin(),
-                        setting.where().isEmpty() ? "-" : setting.where(),
+                        setting.location().isEmpty() ? "-" : setting.location(),
                         setting.live() ? "live" : "restart");
             }
             return table;
         }
 
-        /** @param ofAll only what was set for all brokers */
+        /** @param clusterWideOnly whether to show only the cluster-wide overrides */
         static String given(BrokerConfig config, boolean ofAll) {
-            Table table = new Table("WHOSE", "SETTING", "VALUE");
+            Table table = new Table("SCOPE", "SETTING", "VALUE");
             boolean isEmpty = true;
             for (var given : config.given().entrySet()) {
                 if (!ofAll || given.getKey().isEmpty()) {
@@ -113,7 +112,7 @@ final class ConfigCommands implements Runnable {
                 }
             }
             return isEmpty
-                    ? "nothing was set " + (ofAll ? "for all brokers " : "") + "while brokers run\n"
+                    ? "no " + (ofAll ? "cluster-wide " : "") + "dynamic overrides are set\n"
                     : table.toString();
         }
 
@@ -128,13 +127,13 @@ final class ConfigCommands implements Runnable {
                     out.writeStringField("key", setting.key());
                     out.writeStringField("value", setting.value());
                     out.writeStringField("origin", setting.origin());
-                    out.writeStringField("where", setting.where());
+                    out.writeStringField("location", setting.location());
                     out.writeBooleanField("live", setting.live());
                     out.writeEndObject();
                 }
                 out.writeEndArray();
             } else {
-                out.writeObjectFieldStart("given");
+                out.writeObjectFieldStart("overrides");
                 for (var given : config.given().entrySet()) {
                     if (ofAll && given.getKey().isPresent()) {
                         continue;
@@ -156,8 +155,7 @@ final class ConfigCommands implements Runnable {
             name = "set",
             mixinStandardHelpOptions = true,
             description =
-                    "Change settings while brokers run. They hold after a restart too, before what the broker is configured"
-                            + " with; 'describe --broker N' shows which can be changed.")
+                    "Override settings without a restart. Overrides persist across restarts and take precedence over the" + " broker's own configuration. 'describe --broker N' shows which settings are dynamic.")
     static final class Change extends ClientCommand {
         @ArgGroup(multiplicity = "1")
         private Whose whose = new Whose();
@@ -165,7 +163,7 @@ final class ConfigCommands implements Runnable {
         @Parameters(
                 paramLabel = "NAME=VALUE",
                 arity = "1..*",
-                description = "Such as replica-replacement-delay=30m or leader-balance.enabled=off.")
+                description = "Settings to override, for example replica-replacement-delay=30m or leader-balance.enabled=off.")
         private Map<String, String> settings = new LinkedHashMap<>();
 
         Change(Console console) {
@@ -182,7 +180,7 @@ final class ConfigCommands implements Runnable {
     @Command(
             name = "unset",
             mixinStandardHelpOptions = true,
-            description = "Let settings be as brokers are configured, or as was set for all of them.")
+            description = "Remove dynamic overrides. Each setting falls back to the cluster-wide override, if any, and then to the" + " broker's own configuration.")
     static final class Unset extends ClientCommand {
         @ArgGroup(multiplicity = "1")
         private Whose whose = new Whose();
@@ -203,8 +201,8 @@ final class ConfigCommands implements Runnable {
         static String told(boolean changed, OptionalInt broker, List<String> names) {
             String what = " for " + Whose.told(broker) + ": " + String.join(", ", names);
             return changed
-                    ? "not set any more" + what + "\n"
-                    : "nothing to unset" + what + "; 'broker config describe' shows what is set\n";
+                    ? "unset" + what + "\n"
+                    : "nothing to unset" + what + "; list the overrides with 'millrace broker config describe'\n";
         }
     }
 }

@@ -7,15 +7,15 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** What all {@code delete} commands do with the names that they were given. */
+/** The shared logic of the {@code delete} commands. */
 final class Deletion {
     private Deletion() {}
 
     /**
-     * Deletes one after the other, and says so.
+     * Deletes the named resources in order and reports each one.
      *
-     * @param what they are, for people
-     * @param noError one that fails so is told, and no error
+     * @param kind the kind of resource, for messages
+     * @param ignoredError an error code that is reported but does not fail the command, or null
      */
     static void each(
             Console console,
@@ -31,7 +31,7 @@ final class Deletion {
                 if (e.reason() != noError) {
                     throw e;
                 }
-                console.err().println("millrace: there is no " + what + " " + name);
+                console.err().println("millrace: " + what + " " + name + " does not exist");
             }
         }
     }

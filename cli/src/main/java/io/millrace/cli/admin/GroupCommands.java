@@ -31,14 +31,14 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code millrace group …}. */
+/** The {@code millrace group} commands. */
 @Command(
         name = "group",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
-        description = "List, describe, reset and delete consumer groups.")
+        description = "List, describe and delete consumer groups, and reset their offsets.")
 public final class GroupCommands implements Runnable {
-    /** What a table shows in place of what is not known. */
+    /** The table placeholder for an unknown value. */
     private static final String UNKNOWN = "-";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -56,12 +56,12 @@ public final class GroupCommands implements Runnable {
     @Override
     public void run() {
         throw new ParameterException(
-                spec.commandLine(), "what about groups? 'group list', 'describe', 'reset-offsets' or 'delete'");
+                spec.commandLine(), "missing command: list, describe, reset-offsets or delete");
     }
 
-    @Command(name = "list", mixinStandardHelpOptions = true, description = "Print all groups.")
+    @Command(name = "list", mixinStandardHelpOptions = true, description = "List all consumer groups.")
     static final class ListAll extends ClientCommand {
-        @Option(names = "--json", description = "Print one JSON document instead of a table.")
+        @Option(names = "--json", description = "Print JSON instead of a table.")
         private boolean json;
 
         ListAll(Console console) {
@@ -98,16 +98,16 @@ public final class GroupCommands implements Runnable {
     @Command(
             name = "describe",
             mixinStandardHelpOptions = true,
-            description = "Show a group: how far it has read each partition, how much is left, and who reads it.")
+            description = "Show a group's committed offset, lag and assigned member for each partition.")
     static final class Describe extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Parameters(paramLabel = "GROUP", description = "Its name.")
+        @Parameters(paramLabel = "GROUP", description = "Group id.")
         private String group;
 
-        @Option(names = "--members", description = "Show its members, and what each has, instead of partitions.")
+        @Option(names = "--members", description = "Show the members and their assignments instead of the partitions.")
         private boolean members;
 
-        @Option(names = "--json", description = "Print one JSON document, with partitions and members.")
+        @Option(names = "--json", description = "Print JSON with both partitions and members.")
         private boolean json;
 
         Describe(Console console) {
@@ -144,7 +144,7 @@ public final class GroupCommands implements Runnable {
         }
 
         private static Table memberTable(GroupDescription group) {
-            Table table = new Table("MEMBER", "INSTANCE", "RACK", "PARTITIONS", "LETTING GO");
+            Table table = new Table("MEMBER", "INSTANCE", "RACK", "PARTITIONS", "REVOKING");
             for (MemberDescription member : group.members()) {
                 table.row(
                         member.memberId() + (member.away() ? " (away)" : ""),
@@ -178,7 +178,7 @@ public final class GroupCommands implements Runnable {
                 out.writeStringField("rack", member.rack());
                 write(out, "assignment", member.assignment());
                 write(out, "revoking", member.revoking());
-                out.writeBooleanField("away", member.away());
+                out.writeBooleanField("temporarilyLeft", member.away());
                 out.writeEndObject();
             }
             out.writeEndArray();
@@ -218,10 +218,10 @@ public final class GroupCommands implements Runnable {
     @Command(
             name = "reset-offsets",
             mixinStandardHelpOptions = true,
-            description = "Let a group without members go on from another place.")
+            description = "Reset the committed offsets of a group. The group must have no members.")
     static final class ResetOffsets extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Parameters(paramLabel = "GROUP", description = "Its name.")
+        @Parameters(paramLabel = "GROUP", description = "Group id.")
         private String group;
 
         @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -230,20 +230,19 @@ public final class GroupCommands implements Runnable {
                 required = true,
                 paramLabel = "PLACE",
                 description =
-                        "earliest, latest, an offset, or a time such as 2026-11-21T08:30:00Z: the first record that is not"
-                                + " older.")
+                        "New position: 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z, which selects the" + " first record at or after it.")
         private String place;
 
         @Option(
                 names = {"-t", "--topic"},
                 paramLabel = "TOPIC",
-                description = "Only this topic; may be repeated. Default: all that the group has read.")
+                description = "Reset only this topic. Can be repeated. Default: all topics with committed offsets.")
         private List<String> topics = new ArrayList<>();
 
-        @Option(names = "--dry-run", description = "Only show what would be done.")
+        @Option(names = "--dry-run", description = "Show the new offsets without committing them.")
         private boolean dryRun;
 
-        /** The place that is meant. */
+        /** The parsed value of {@code --to}. */
         private OffsetReset.Target target = OffsetReset.Target.End.EARLIEST;
 
         ResetOffsets(Console console) {
@@ -259,8 +258,7 @@ public final class GroupCommands implements Runnable {
         protected void run(MillraceClient client) {
             List<OffsetReset> resets = client.admin().resetOffsets(group, topics, target, dryRun);
             if (resets.isEmpty()) {
-                throw new CliException("no offsets of a group '" + group
-                        + "' are known: check its name, or name the topics with --topic");
+                throw new CliException("group '" + group + "' has no committed offsets; check the group id, or select topics with --topic");
             }
             Table table = new Table("TOPIC", "PARTITION", "BEFORE", "AFTER");
             for (OffsetReset reset : resets) {
@@ -282,8 +280,7 @@ public final class GroupCommands implements Runnable {
                 return new OffsetReset.Target.Time(Instant.parse(place));
             } catch (DateTimeException e) {
                 throw wrongUsage(
-                        "--to is 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z, not '" + place
-                                + "'",
+                        "invalid --to '" + place + "': expected 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z",
                         e);
             }
         }
@@ -292,13 +289,13 @@ public final class GroupCommands implements Runnable {
     @Command(
             name = "delete",
             mixinStandardHelpOptions = true,
-            description = "Forget groups without members, and how far they have read.")
+            description = "Delete consumer groups and their committed offsets. The groups must have no members.")
     static final class Delete extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Parameters(arity = "1..*", paramLabel = "GROUP", description = "Their names.")
+        @Parameters(arity = "1..*", paramLabel = "GROUP", description = "Group ids.")
         private List<String> groups;
 
-        @Option(names = "--if-exists", description = "A group that does not exist is no error.")
+        @Option(names = "--if-exists", description = "Do not fail if a group does not exist.")
         private boolean ifExists;
 
         Delete(Console console) {

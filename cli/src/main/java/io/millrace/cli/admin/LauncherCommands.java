@@ -7,41 +7,44 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.Unmatched;
 
-/** Commands that the launcher {@code bin/millrace} runs by itself. They are here so that {@code --help} lists them. */
+/**
+ * Placeholders for the commands that the {@code bin/millrace} launcher implements itself. They exist so that
+ * {@code --help} lists them.
+ */
 public final class LauncherCommands {
     private LauncherCommands() {}
 
-    /** Accepts anything, and says who runs it. */
+    /** A command that accepts any arguments and refers the user to the launcher. */
     private abstract static class OfLauncher implements Runnable {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Spec
         private CommandSpec spec;
 
-        @SuppressWarnings({"NullAway.Init", "UnusedVariable"}) // Set by picocli, so that it accepts anything.
+        // Set by picocli; makes the command accept any arguments.
+        @SuppressWarnings({"NullAway.Init", "UnusedVariable"})
         @Unmatched
         private List<String> arguments;
 
         @Override
         public void run() {
             throw new ParameterException(
-                    spec.commandLine(), "'" + spec.name() + "' is run by the launcher: bin/" + spec.qualifiedName());
+                    spec.commandLine(), "'" + spec.name() + "' must be run by the launcher: bin/" + spec.qualifiedName());
         }
     }
 
-    /** Three brokers on this machine. */
+    /** The command that starts three local brokers. */
     @Command(
             name = "quickstart",
-            description = "Start a cluster of three brokers on this machine and pipe a file through it;"
-                    + " 'quickstart status' and 'quickstart stop' do what they say.")
+            description = "Start a local cluster of three brokers and send a file through it." + " Manage it with 'quickstart status' and 'quickstart stop'.")
     public static final class Quickstart extends OfLauncher {}
 
-    /** One broker in the foreground. */
+    /** The command that runs one broker in the foreground. */
     @Command(name = "start", description = "Run a broker in the foreground: --config FILE [-Dkey=value].")
     static final class StartBroker extends OfLauncher {}
 
-    /** The simulator of Raft groups. */
+    /** The command that runs the Raft simulator. */
     @Command(
             name = "simulate",
-            description = "Run simulated Raft groups among faults and check them: --seed N, --seeds M or --minutes K.")
+            description = "Simulate Raft groups under injected faults and check their safety: --seed N, --seeds M or --minutes K.")
     public static final class Simulate extends OfLauncher {}
 }

@@ -3,9 +3,12 @@ package io.millrace.cli.admin;
 import java.util.Locale;
 import java.util.Optional;
 
-/** What to say, and for how long to wait, while the partitions of a topic get their leaders. Pure: time is handed in. */
+/**
+ * A tracker of leader election progress, which decides when to report progress and when to stop waiting. The caller
+ * supplies the time.
+ */
 final class LeaderProgress {
-    /** So that who watches sees that it goes on, and a log is not filled. */
+    /** Frequent enough to show progress without flooding a log. */
     private static final long TELL_EVERY_NANOS = 2_000_000_000L;
 
     private final long patienceNanos;
@@ -13,14 +16,14 @@ final class LeaderProgress {
     private long grewNanos;
     private long toldNanos;
 
-    /** @param patienceNanos for so long it may go on without one more leader */
+    /** @param stallTimeoutNanos how long to wait without a new leader before giving up */
     LeaderProgress(long patienceNanos, long nowNanos) {
         this.patienceNanos = patienceNanos;
         this.grewNanos = nowNanos;
         this.toldNanos = nowNanos - TELL_EVERY_NANOS;
     }
 
-    /** A line for whoever waits, if it is time for one. */
+    /** Records the current count and returns a progress line if it is time for one. */
     Optional<String> look(int withLeader, int partitions, long nowNanos) {
         if (withLeader > most) {
             most = withLeader;
@@ -33,7 +36,7 @@ final class LeaderProgress {
         return Optional.of(String.format(Locale.ROOT, "%,d of %,d partitions have a leader", withLeader, partitions));
     }
 
-    /** Whether nothing has come of waiting for so long that something must be in the way. */
+    /** Returns whether the number of leaders has not grown within the timeout. */
     boolean isStuck(long nowNanos) {
         return nowNanos - grewNanos >= patienceNanos;
     }

@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** What is to be moved, with the reasons, and what each broker has before and after. */
+/**
+ * A printer for reassignment plans. It shows each reassignment with its reason, and each broker's load before and
+ * after.
+ */
 final class MovePrinter {
     private MovePrinter() {}
 
@@ -21,7 +24,7 @@ final class MovePrinter {
 
     static String plan(MovePlan plan, boolean dryRun) {
         if (plan.moves().isEmpty()) {
-            return "nothing to be moved\n";
+            return "no partitions need to be moved\n";
         }
         return plan(plan.moves(), plan.brokers(), dryRun);
     }

@@ -1,5 +1,6 @@
 package io.millrace.cli.admin;
 
+import io.millrace.cli.support.Text;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
@@ -20,46 +21,45 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code millrace topic reassign}. */
+/** The {@code millrace topic reassign} command. */
 @Command(
         name = "reassign",
         mixinStandardHelpOptions = true,
         description =
-                "Move a partition to other brokers, give all partitions of a topic more or fewer replicas, or show what is"
-                        + " under way. Producers and consumers go on.")
+                "Move a partition to other brokers, change a topic's replication factor, or list the reassignments in" + " progress. Producers and consumers keep running.")
 final class ReassignCommand extends ClientCommand {
     private static final int LOOKS_AT_END = 6;
 
     @Parameters(
             arity = "0..1",
             paramLabel = "TOPIC[:PARTITION]",
-            description = "Such as orders:0; with --replication-factor a topic. None: show all that are under way.")
+            description = "The partition to move, for example orders:0, or the topic for --replication-factor." + " Omit it to list the reassignments in progress.")
     private @Nullable String named;
 
     @Option(
             names = "--to",
             split = ",",
             paramLabel = "BROKER",
-            description = "The brokers that shall hold it, separated by commas, the preferred leader first.")
+            description = "Comma-separated ids of the target brokers, preferred leader first.")
     private List<Integer> to = List.of();
 
     @Option(
             names = "--replication-factor",
             paramLabel = "N",
             description =
-                    "How many replicas each partition of the topic shall have, on brokers that the cluster chooses.")
+                    "New number of replicas for every partition of the topic. The brokers are chosen automatically.")
     private @Nullable Integer replicationFactor;
 
-    @Option(names = "--cancel", description = "Undo what is under way.")
+    @Option(names = "--cancel", description = "Cancel the partition's reassignment in progress.")
     private boolean cancel;
 
-    @Option(names = "--replace", description = "Also if it is under way to other brokers, which is given up then.")
+    @Option(names = "--replace", description = "Replace a reassignment that is already in progress.")
     private boolean replace;
 
-    @Option(names = "--dry-run", description = "Only show what would be moved.")
+    @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
     private boolean dryRun;
 
-    @Option(names = "--no-wait", description = "Do not wait until it is there.")
+    @Option(names = "--no-wait", description = "Return immediately instead of waiting for the reassignment to finish.")
     private boolean noWait;
 
     ReassignCommand(Console console) {
@@ -73,7 +73,7 @@ final class ReassignCommand extends ClientCommand {
                 .count();
         if (wishes != (named == null ? 0 : 1)) {
             throw wrongUsage(
-                    "either TOPIC:PARTITION with --to or --cancel, or TOPIC with --replication-factor, or nothing of that");
+                    "expected TOPIC:PARTITION with --to or --cancel, TOPIC with --replication-factor, or no arguments");
         }
     }
 
@@ -94,7 +94,7 @@ final class ReassignCommand extends ClientCommand {
             requireDone(() -> client.admin().describeTopic(topic).partitions().stream()
                     .flatMap(partition -> problemWith(topic, partition, replicas).stream())
                     .findFirst());
-            console.print("the partitions of " + topic + " are where they shall be\n");
+            console.print("reassignment of " + topic + " is complete\n");
         }
     }
 
@@ -111,11 +111,11 @@ final class ReassignCommand extends ClientCommand {
                                 .get(moved.partition())
                                 .replicas()));
             }
-            console.print(moved + " is where it shall be\n");
+            console.print("reassignment of " + moved + (cancel ? " is cancelled\n" : " is complete\n"));
         }
     }
 
-    /** Somebody else may have cancelled or replaced the move. */
+    /** Verifies the result, because another operator may have cancelled or replaced the reassignment. */
     private static void requireDone(Supplier<Optional<String>> look) {
         Optional<String> problem = Optional.empty();
         for (int looks = 0; looks < LOOKS_AT_END; looks++) {
@@ -123,7 +123,7 @@ final class ReassignCommand extends ClientCommand {
             if (problem.isEmpty()) {
                 return;
             }
-            pause("interrupted"); // who was asked may not know it yet
+            pause("interrupted"); // the responding broker's metadata may be stale
         }
         throw new CliException(problem.orElseThrow());
     }
@@ -131,20 +131,20 @@ final class ReassignCommand extends ClientCommand {
     static Optional<String> problemWith(TopicPartition moved, List<Integer> wanted, List<Integer> replicas) {
         return replicas.equals(wanted)
                 ? Optional.empty()
-                : Optional.of(moved + " is on brokers " + MovePrinter.ids(replicas) + ", not on "
-                        + MovePrinter.ids(wanted) + ": this move was cancelled or replaced by another");
+                : Optional.of(moved + " is on brokers " + MovePrinter.ids(replicas) + " instead of " + MovePrinter.ids(wanted) + ": the reassignment was cancelled or replaced");
     }
 
     private static Optional<String> problemWith(
             String topic, TopicDescription.PartitionDescription partition, int replicas) {
         return partition.replicas().size() == replicas
                 ? Optional.empty()
-                : Optional.of(new TopicPartition(topic, partition.partition()) + " is on brokers "
-                        + MovePrinter.ids(partition.replicas()) + ", not on " + replicas
-                        + ": its move was cancelled or replaced by another");
+                : Optional.of(new TopicPartition(topic, partition.partition()) + " is on brokers " + MovePrinter.ids(partition.replicas()) + ", but should have " + Text.count(replicas, "replica", "replicas") + ": its reassignment was cancelled or replaced");
     }
 
-    /** Waits until it is; unless it is only to be undone, and nobody leads it who could say so. */
+    /**
+     * Waits until the matching reassignments have finished. Returns false without waiting further if a cancellation is
+     * blocked, as when the partition has no leader to apply it.
+     */
     private boolean isOver(MillraceClient client, Predicate<TopicPartition> moved) {
         WaitingNotice notice = new WaitingNotice();
         while (true) {
@@ -154,16 +154,16 @@ final class ReassignCommand extends ClientCommand {
             if (open.isEmpty()) {
                 return true;
             }
-            Optional<String> news = notice.look(open.get().waitsFor());
-            news.ifPresent(waitsFor -> console.err()
-                    .println("millrace: " + waitsFor
+            Optional<String> news = notice.look(open.get().blockedReason());
+            news.ifPresent(blockedReason -> console.err()
+                    .println("millrace: " + blockedReason
                             + (cancel
-                                    ? "; that the move is undone is not waited for"
-                                    : "; 'millrace cluster status' says what is wrong, --cancel undoes the move")));
+                                    ? "; not waiting for the cancellation to finish"
+                                    : "; run 'millrace cluster status' for details, or use --cancel to cancel the reassignment")));
             if (cancel && news.isPresent()) {
                 return false;
             }
-            pause("interrupted; the move goes on");
+            pause("interrupted; the reassignment continues in the background");
         }
     }
 
@@ -173,21 +173,21 @@ final class ReassignCommand extends ClientCommand {
             return new TopicPartition(
                     text.substring(0, Math.max(0, colon)), Integer.parseInt(text.substring(colon + 1)));
         } catch (IllegalArgumentException e) {
-            throw wrongUsage("'" + text + "' is not TOPIC:PARTITION, such as orders:0", e);
+            throw wrongUsage("invalid partition '" + text + "': expected TOPIC:PARTITION, for example orders:0", e);
         }
     }
 
     static String table(List<PartitionReassignment> open) {
         if (open.isEmpty()) {
-            return "nothing is under way\n";
+            return "no reassignments in progress\n";
         }
-        Table table = new Table("PARTITION", "ON", "TO", "CAUSE", "WAITS FOR");
+        Table table = new Table("PARTITION", "ON", "TO", "CAUSE", "BLOCKED BY");
         open.forEach(move -> table.row(
                 move.partition(),
                 MovePrinter.ids(move.replicas()),
                 MovePrinter.ids(move.target()),
                 move.cause().name().toLowerCase(Locale.ROOT),
-                move.waitsFor().isEmpty() ? "-" : move.waitsFor()));
+                move.blockedReason().isEmpty() ? "-" : move.blockedReason()));
         return table.toString();
     }
 }

@@ -33,32 +33,20 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code millrace topic …}. */
+/** The {@code millrace topic} commands. */
 @Command(
         name = "topic",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
         description = "Create, list, describe, alter, reassign and delete topics.")
 public final class TopicCommands implements Runnable {
-    /** What a table shows in place of what is not known. */
+    /** The table placeholder for an unknown value. */
     private static final String UNKNOWN = "-";
 
-    /** Most topics have all their leaders by then; else how far it is is told from then on. */
+    /** Most topics have all their leaders within this time. After it, the command starts reporting progress. */
     private static final Duration LEADER_WAIT = Duration.ofSeconds(2);
 
-    private static final String SETTINGS = " flush.policy: commit (default), interval or os;"
-            + " flush.interval.ms: with interval, default 1000. retention.ms, retention.bytes: how long, and how"
-            + " much of it for each replica of a partition, is kept; -1: unlimited;"
-            + " default: as the brokers are configured."
-            + " max.message.bytes: the largest record; default: as the brokers are configured."
-            + " compression.types: those of none, gzip, snappy, lz4, zstd that it takes, separated by commas;"
-            + " default: all. compression.type, compression.threshold.bytes: the codec for plain records that a broker"
-            + " encodes, and the batch size from which it is used; default: none, 1024."
-            + " min.insync.replicas: with fewer in sync no records are taken; default: 1."
-            + " message.timestamp.after.max.ms: how far in the future a record's time may lie; default: 3600000."
-            + " deduplication.window.ms, deduplication.window.records: a record is not written if"
-            + " one of the same key and value is among the latest; default: off (deduplication.window.ms=off)."
-            + " Brokers can be configured with other flush, compression and deduplication defaults for new topics.";
+    private static final String SETTINGS = " Available settings:" + "%nflush.policy: commit (default), interval or os." + "%nflush.interval.ms: time between fsyncs with flush.policy=interval. Default: 1000." + "%nretention.ms, retention.bytes: age and size limits of each partition replica; -1 is unlimited." + " Default: the broker's setting." + "%nmax.message.bytes: maximum record size. Default: the broker's setting." + "%ncompression.types: comma-separated list of allowed codecs (none, gzip, snappy, lz4, zstd)." + " Default: all." + "%ncompression.type: codec for batches that the broker builds from plain records. Default: none." + "%ncompression.threshold.bytes: minimum batch size for that codec. Default: 1024." + "%nmin.insync.replicas: reject writes while fewer replicas are in sync. Default: 1." + "%nmessage.timestamp.after.max.ms: how far in the future a timestamp may be. Default: 3600000." + "%ndeduplication.window.ms, deduplication.window.records: skip a record if one with the same key and" + " value is within this window. Default: off (deduplication.window.ms=off)." + "%nThe broker configuration can change the flush, compression and deduplication defaults of new topics.";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -79,7 +67,7 @@ public final class TopicCommands implements Runnable {
     public void run() {
         throw new ParameterException(
                 spec.commandLine(),
-                "what about topics? 'topic create', 'list', 'describe', 'alter', 'reassign', 'transfer-leader' or 'delete'");
+                "missing command: create, list, describe, alter, reassign, transfer-leader or delete");
     }
 
     @Command(name = "create", mixinStandardHelpOptions = true, description = "Create a topic.")
@@ -87,35 +75,34 @@ public final class TopicCommands implements Runnable {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(
                 paramLabel = "TOPIC",
-                description = "Its name: 1 to " + TopicName.NEW_LENGTH_MAX
-                        + " of a-z A-Z 0-9 . _ - and not beginning with two underscores.")
+                description = "Topic name: 1 to " + TopicName.NEW_LENGTH_MAX + " characters from a-z A-Z 0-9 . _ - that do not start with two underscores.")
         private String topic;
 
         @Option(
                 names = {"-p", "--partitions"},
                 paramLabel = "N",
-                description = "How many partitions; order is kept within each. Default: 1, or as many as are assigned.")
+                description = "Number of partitions. Records are ordered within a partition." + " Default: 1, or the number given with --assign.")
         private @Nullable Integer partitions;
 
         @Option(
                 names = {"-r", "--replication-factor"},
                 paramLabel = "N",
-                description = "On how many brokers each record is kept. Default: 3, or as many as there are.")
+                description = "Number of replicas per partition. Default: 3, or the number of brokers if there are fewer.")
         private @Nullable Integer replicationFactor;
 
         @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = Assignment.DESCRIPTION)
         private List<String> assign = List.of();
 
         @Option(
-                names = {"-s", "--setting"},
+                names = {"-s", "--config"},
                 paramLabel = "NAME=VALUE",
-                description = "A setting of this topic; may be repeated." + SETTINGS)
+                description = "Set a topic setting. Can be repeated." + SETTINGS)
         private Map<String, String> settings = new LinkedHashMap<>();
 
-        @Option(names = "--if-not-exists", description = "A topic that exists is no error; it stays as it is.")
+        @Option(names = "--if-not-exists", description = "Do not fail if the topic already exists; leave it unchanged.")
         private boolean ifNotExists;
 
-        @Option(names = "--json", description = "Print the topic as a JSON document.")
+        @Option(names = "--json", description = "Print the topic as JSON.")
         private boolean json;
 
         Create(Console console) {
@@ -125,10 +112,10 @@ public final class TopicCommands implements Runnable {
         @Override
         protected void check() {
             if (replicationFactor != null && replicationFactor < 1) {
-                throw wrongUsage("--replication-factor is 1 or more, not " + replicationFactor);
+                throw wrongUsage("--replication-factor is " + replicationFactor + ", but must be at least 1");
             }
             if (!assign.isEmpty() && assigned(this, assign).firstKey() != 0) {
-                throw wrongUsage("--assign begins with partition 0");
+                throw wrongUsage("--assign must start with partition 0");
             }
         }
 
@@ -162,12 +149,12 @@ public final class TopicCommands implements Runnable {
         }
     }
 
-    @Command(name = "list", mixinStandardHelpOptions = true, description = "Print the names of all topics.")
+    @Command(name = "list", mixinStandardHelpOptions = true, description = "List all topics.")
     static final class ListAll extends ClientCommand {
-        @Option(names = "--internal", description = "Also the cluster's own topics.")
+        @Option(names = "--internal", description = "Include internal topics.")
         private boolean internal;
 
-        @Option(names = "--json", description = "Print one JSON document, with the partitions of each.")
+        @Option(names = "--json", description = "Print JSON, including the partitions of each topic.")
         private boolean json;
 
         ListAll(Console console) {
@@ -197,13 +184,13 @@ public final class TopicCommands implements Runnable {
     @Command(
             name = "describe",
             mixinStandardHelpOptions = true,
-            description = "Show a topic's partitions: leader, replicas, those in sync, offsets, size on disk.")
+            description = "Show a topic's settings, and each partition's leader, replicas, in-sync replicas, offsets and size.")
     static final class Describe extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Parameters(paramLabel = "TOPIC", description = "Its name.")
+        @Parameters(paramLabel = "TOPIC", description = "Topic name.")
         private String topic;
 
-        @Option(names = "--json", description = "Print one JSON document instead of a table.")
+        @Option(names = "--json", description = "Print JSON instead of a table.")
         private boolean json;
 
         Describe(Console console) {
@@ -260,36 +247,35 @@ public final class TopicCommands implements Runnable {
     @Command(
             name = "alter",
             mixinStandardHelpOptions = true,
-            description = "Give a topic other settings, or more partitions. Brokers need no restart.")
+            description = "Change a topic's settings or add partitions. No restart is needed.")
     static final class Alter extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Parameters(paramLabel = "TOPIC", description = "Its name.")
+        @Parameters(paramLabel = "TOPIC", description = "Topic name.")
         private String topic;
 
         @Option(
-                names = {"-s", "--setting"},
+                names = {"-s", "--config"},
                 paramLabel = "NAME=VALUE",
-                description = "A setting to be so from now on; may be repeated." + SETTINGS)
+                description = "Change a topic setting. Can be repeated." + SETTINGS)
         private Map<String, String> settings = new LinkedHashMap<>();
 
         @Option(
                 names = "--reset",
                 paramLabel = "NAME",
-                description = "A setting to be the default again; may be repeated.")
+                description = "Reset a topic setting to its default. Can be repeated.")
         private List<String> reset = List.of();
 
         @Option(
                 names = {"-p", "--partitions"},
                 paramLabel = "N",
                 description =
-                        "How many partitions there shall be, at least as many as there are. A key may belong to another"
-                                + " partition than before.")
+                        "New total number of partitions; it cannot decrease. Adding partitions can change the partition of a key.")
         private @Nullable Integer partitions;
 
         @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = Assignment.DESCRIPTION)
         private List<String> assign = List.of();
 
-        @Option(names = "--json", description = "Print the topic as a JSON document.")
+        @Option(names = "--json", description = "Print the topic as JSON.")
         private boolean json;
 
         Alter(Console console) {
@@ -299,13 +285,13 @@ public final class TopicCommands implements Runnable {
         @Override
         protected void check() {
             if (partitions != null && partitions < 1) {
-                throw wrongUsage("--partitions is 1 or more, not " + partitions);
+                throw wrongUsage("--partitions is " + partitions + ", but must be at least 1");
             }
             if (settings.isEmpty()
                     && reset.isEmpty()
                     && partitions == null
                     && assigned(this, assign).isEmpty()) {
-                throw wrongUsage("what shall be other than it is? --setting, --reset, --partitions or --assign");
+                throw wrongUsage("nothing to change: use --config, --reset, --partitions or --assign");
             }
         }
 
@@ -333,20 +319,20 @@ public final class TopicCommands implements Runnable {
     @Command(
             name = "transfer-leader",
             mixinStandardHelpOptions = true,
-            description = "Have a partition led by another of the brokers that hold it.")
+            description = "Transfer the leadership of a partition to another of its replicas.")
     static final class TransferLeader extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Parameters(paramLabel = "TOPIC", description = "Its name.")
+        @Parameters(paramLabel = "TOPIC", description = "Topic name.")
         private String topic;
 
         @Option(
                 names = {"-p", "--partition"},
                 paramLabel = "N",
                 required = true,
-                description = "Which partition.")
+                description = "Partition number.")
         private int partition;
 
-        @Option(names = "--to", paramLabel = "BROKER", required = true, description = "The broker that shall lead.")
+        @Option(names = "--to", paramLabel = "BROKER", required = true, description = "Id of the broker that becomes the leader.")
         private int broker;
 
         TransferLeader(Console console) {
@@ -363,13 +349,13 @@ public final class TopicCommands implements Runnable {
     @Command(
             name = "delete",
             mixinStandardHelpOptions = true,
-            description = "Delete topics and all their records. There is no way back.")
+            description = "Delete topics and all their records. This cannot be undone.")
     static final class Delete extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
-        @Parameters(arity = "1..*", paramLabel = "TOPIC", description = "Their names.")
+        @Parameters(arity = "1..*", paramLabel = "TOPIC", description = "Topic names.")
         private List<String> topics;
 
-        @Option(names = "--if-exists", description = "A topic that does not exist is no error.")
+        @Option(names = "--if-exists", description = "Do not fail if a topic does not exist.")
         private boolean ifExists;
 
         Delete(Console console) {
@@ -387,7 +373,10 @@ public final class TopicCommands implements Runnable {
         }
     }
 
-    /** When all of its partitions have a leader, or that comes to nothing; tells how far it is. What is changed stays so. */
+    /**
+     * Waits until all partitions have a leader or the elections stall, and reports progress. A stall does not undo the
+     * change to the topic.
+     */
     private static TopicDescription withLeaders(ClientCommand command, MillraceClient client, TopicDescription topic) {
         LeaderProgress progress = new LeaderProgress(command.timeout().toNanos(), System.nanoTime());
         TopicDescription now = topic;
@@ -402,10 +391,10 @@ public final class TopicCommands implements Runnable {
                 return now;
             }
             if (progress.isStuck(System.nanoTime())) {
-                command.console.err().println("millrace: the others get none; see 'millrace cluster status'");
+                command.console.err().println("millrace: timed out waiting for the remaining leaders; see 'millrace cluster status'");
                 return now;
             }
-            ClientCommand.pause("interrupted; the topic is there, and its partitions go on electing leaders");
+            ClientCommand.pause("interrupted; the topic exists, and its leader elections continue in the background");
             now = client.admin().listTopics(false).stream()
                     .filter(one -> one.id() == topic.id())
                     .findFirst()
@@ -413,7 +402,7 @@ public final class TopicCommands implements Runnable {
         }
     }
 
-    /** What {@code --assign} says, by partition. */
+    /** Parses the {@code --assign} options into broker ids by partition. */
     private static NavigableMap<Integer, List<Integer>> assigned(ClientCommand command, List<String> given) {
         try {
             return Assignment.parse(given);

@@ -22,13 +22,13 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** The commands of {@code millrace cluster voters}. */
+/** The {@code millrace cluster voters} commands. */
 @Command(
         name = "voters",
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
         description =
-                "List and change the brokers that vote on the cluster's metadata. The controller promotes brokers up to cluster.quorum-size and replaces drained or lost voters by itself.")
+                "List and change the voters of the metadata quorum. The controller automatically promotes brokers up to" + " cluster.quorum-size and replaces drained or lost voters.")
 final class VoterCommands implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -52,7 +52,7 @@ final class VoterCommands implements Callable<Integer> {
             mixinStandardHelpOptions = true,
             description = "Show the voters and any change in progress.")
     static final class ListAll extends ClientCommand {
-        @Option(names = "--json", description = "Print one JSON document instead of a table.")
+        @Option(names = "--json", description = "Print JSON instead of a table.")
         private boolean json;
 
         ListAll(Console console) {
@@ -94,10 +94,10 @@ final class VoterCommands implements Callable<Integer> {
 
     /** A command that requests a change and waits for Raft to complete it. */
     private abstract static class Change extends ClientCommand {
-        @Parameters(paramLabel = "BROKER", description = "The broker's id.")
+        @Parameters(paramLabel = "BROKER", description = "Broker id.")
         int broker;
 
-        @Option(names = "--no-wait", description = "Return as soon as the change is requested.")
+        @Option(names = "--no-wait", description = "Return immediately instead of waiting for the change to finish.")
         private boolean noWait;
 
         Change(Console console) {
@@ -118,10 +118,9 @@ final class VoterCommands implements Callable<Integer> {
             long deadlineNanos = System.nanoTime() + timeout().toNanos();
             while (!noWait && !hasVoters(client.admin().listVoters(), target)) {
                 if (System.nanoTime() - deadlineNanos > 0) {
-                    throw new CliException("the voters have not changed to " + target
-                            + " within --timeout; see 'millrace cluster voters list'");
+                    throw new CliException("timed out waiting for the voters to change to " + target + "; see 'millrace cluster voters list'");
                 }
-                pause("interrupted; the change continues");
+                pause("interrupted; the change continues in the background");
             }
             console.print("the metadata voters " + (noWait ? "will be " : "are ") + target + "\n");
         }
@@ -136,7 +135,7 @@ final class VoterCommands implements Callable<Integer> {
         }
     }
 
-    @Command(name = "add", mixinStandardHelpOptions = true, description = "Make a running broker a voter.")
+    @Command(name = "add", mixinStandardHelpOptions = true, description = "Promote a running broker to voter.")
     static final class Add extends Change {
         Add(Console console) {
             super(console);
@@ -152,7 +151,7 @@ final class VoterCommands implements Callable<Integer> {
             name = "remove",
             mixinStandardHelpOptions = true,
             description =
-                    "Demote a voter until it is added again. Another broker replaces it if the quorum would fall below its target size. Refused if the remaining voters would have no majority.")
+                    "Demote a voter until it is added again. Another broker replaces it if the quorum would fall below its" + " target size. Fails if the remaining voters would have no majority.")
     static final class Remove extends Change {
         Remove(Console console) {
             super(console);

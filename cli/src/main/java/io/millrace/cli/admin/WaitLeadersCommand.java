@@ -11,19 +11,18 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code millrace wait-leaders}: for the launcher, whose topic may be the last of thousands to get its leader when a cluster has been
- * started again. Hidden, since it serves scripts that started the brokers themselves.
+ * The hidden {@code millrace wait-leaders} command, for scripts that start brokers. After a cluster restart, the
+ * launcher's topic may be the last of thousands to get a leader.
  */
 @Command(
         name = "wait-leaders",
         hidden = true,
         mixinStandardHelpOptions = true,
         description =
-                "Wait until a topic's partitions have a leader that answers, for as long as any partition of the cluster gets one;"
-                        + " say on stderr how far that is.")
+                "Wait until every partition of a topic has a responsive leader. Keeps waiting while elections anywhere in" + " the cluster make progress, and reports that progress on stderr.")
 public final class WaitLeadersCommand extends ClientCommand {
     @SuppressWarnings("NullAway.Init") // Set by picocli.
-    @Parameters(paramLabel = "TOPIC", description = "Its name.")
+    @Parameters(paramLabel = "TOPIC", description = "Topic name.")
     private String topic;
 
     public WaitLeadersCommand(Console console) {
@@ -44,14 +43,16 @@ public final class WaitLeadersCommand extends ClientCommand {
                     .ifPresent(line -> console.err().println("millrace: " + line));
             if (progress.isStuck(System.nanoTime())) {
                 throw new CliException(
-                        topic
-                                + " has no leader that answers, and no other partition gets one; see 'millrace cluster status'");
+                        "timed out waiting for the leaders of " + topic + ": elections are making no progress; see 'millrace cluster status'");
             }
-            pause("interrupted; the partitions go on electing leaders");
+            pause("interrupted; the leader elections continue in the background");
         }
     }
 
-    /** Who has just been elected, among thousands, may have more to do than to answer in time. */
+    /**
+     * Returns whether all leaders responded. A leader that was just elected among thousands may be too busy to respond
+     * in time.
+     */
     private static boolean allAnswer(TopicDescription topic) {
         return topic.partitions().stream()
                 .allMatch(partition -> partition.highWatermark().isPresent());

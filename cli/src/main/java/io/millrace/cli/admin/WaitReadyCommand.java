@@ -23,14 +23,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * {@code millrace wait-ready}: for the launcher, which must not depend on curl. Hidden, since it serves scripts that started
- * the brokers themselves.
+ * The hidden {@code millrace wait-ready} command, for scripts that start brokers. It spares the launcher a dependency
+ * on curl.
  */
 @Command(
         name = "wait-ready",
         hidden = true,
         mixinStandardHelpOptions = true,
-        description = "Wait until brokers answer GET /ready with 200, and say on stdout how far each one is.")
+        description = "Wait until the brokers return 200 for GET /ready, and print each change of state to stdout.")
 public final class WaitReadyCommand implements Callable<Integer> {
     private static final int HTTP_OK = 200;
     private static final int REQUEST_TIMEOUT_MILLIS = 2_000;
@@ -46,8 +46,7 @@ public final class WaitReadyCommand implements Callable<Integer> {
             required = true,
             paramLabel = "ID,HOST:PORT[,PID]",
             converter = TargetConverter.class,
-            description = "A broker and where it serves HTTP; repeat it for each. With the process id, the end of the"
-                    + " process ends the wait.")
+            description = "A broker and its HTTP address. Repeat for each broker. With a process id, the wait fails as soon as that" + " process exits.")
     private List<Target> targets;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -59,7 +58,7 @@ public final class WaitReadyCommand implements Callable<Integer> {
             description = "How long to wait. Default: 60s.")
     private Duration timeout;
 
-    @Option(names = "--once", description = "Look once and say what there is; wait for nothing.")
+    @Option(names = "--once", description = "Check once and print the state instead of waiting.")
     private boolean once;
 
     public WaitReadyCommand(Console console) {
@@ -94,23 +93,23 @@ public final class WaitReadyCommand implements Callable<Integer> {
             if (anyGone || seconds * 1000 > timeout.toMillis()) {
                 console.err()
                         .println("millrace: "
-                                + (anyGone ? "a broker has ended" : "not ready in " + timeout.toSeconds() + " s"));
+                                + (anyGone ? "a broker process has exited" : "timed out after " + timeout.toSeconds() + " s waiting for the brokers to become ready"));
                 return ExitStatus.FAILED;
             }
             Thread.sleep(POLL_MILLIS);
         }
     }
 
-    /** A broker to be asked. */
+    /** A broker to check. */
     record Target(int id, HostPort http, @Nullable Long pid) {}
 
-    /** What one look has shown. */
+    /** The result of one readiness check. */
     private record State(boolean ready, boolean gone, String text) {}
 
     private static State look(Target target) {
         Long pid = target.pid();
         if (pid != null && ProcessHandle.of(pid).filter(ProcessHandle::isAlive).isEmpty()) {
-            return new State(false, true, "its process, " + pid + ", has ended");
+            return new State(false, true, "process " + pid + " has exited");
         }
         try {
             HttpURLConnection connection = (HttpURLConnection)
@@ -132,7 +131,7 @@ public final class WaitReadyCommand implements Callable<Integer> {
         }
     }
 
-    /** What is missing, in the broker's words: {@code {"missing": ["…"]}}. */
+    /** Returns the unmet conditions from the broker's response, which has the form {@code {"missing": ["…"]}}. */
     private static String reason(@Nullable InputStream body) throws IOException {
         if (body == null) {
             return "";
@@ -141,12 +140,12 @@ public final class WaitReadyCommand implements Callable<Integer> {
         try {
             JSON.readTree(body.readNBytes(BODY_BYTES_MAX)).path("missing").forEach(one -> missing.add(one.asText()));
         } catch (JsonProcessingException e) {
-            return ""; // Not a broker of ours, or not any more.
+            return ""; // The response is not from a Millrace broker.
         }
         return missing.isEmpty() ? "" : ": " + String.join(", ", missing);
     }
 
-    /** Reads {@code ID,HOST:PORT[,PID]}. */
+    /** A converter for {@code ID,HOST:PORT[,PID]}. */
     static final class TargetConverter implements ITypeConverter<Target> {
         @Override
         public Target convert(String text) {

@@ -2,15 +2,18 @@ package io.millrace.cli.admin;
 
 import java.util.Optional;
 
-/** What to say of what is in the way of a move: once, and not if it is over at the next look, as an election is. */
+/**
+ * A filter for the reasons that block a reassignment. A reason is reported once, and only after two consecutive checks
+ * have seen it, so that a brief election is not reported.
+ */
 final class WaitingNotice {
     private String seen = "";
     private String told = "";
 
-    Optional<String> look(String waitsFor) {
-        boolean isNews = !waitsFor.isEmpty() && waitsFor.equals(seen) && !waitsFor.equals(told);
-        seen = waitsFor;
-        told = isNews || waitsFor.isEmpty() ? waitsFor : told;
-        return isNews ? Optional.of(waitsFor) : Optional.empty();
+    Optional<String> look(String blockedReason) {
+        boolean isNews = !blockedReason.isEmpty() && blockedReason.equals(seen) && !blockedReason.equals(told);
+        seen = blockedReason;
+        told = isNews || blockedReason.isEmpty() ? blockedReason : told;
+        return isNews ? Optional.of(blockedReason) : Optional.empty();
     }
 }

@@ -6,43 +6,48 @@ import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends records, as many as are taken or at an even pace, and measures their acknowledgements. Latencies count from the time at
- * which a record was due, so that a stall is not left out of them (coordinated omission).
+ * A load generator that sends records at a fixed rate or as fast as possible, and measures their acknowledgements.
+ * Latency is measured from each record's scheduled send time, so that stalls are included (no coordinated omission).
  */
 public final class Load {
     private static final long HIGHEST_MICROS = Duration.ofMinutes(10).toNanos() / 1_000;
 
-    /** Where records go. */
+    /** The destination of the records. */
     public interface Target {
-        /** Sends the record of this number, 0 and on; may wait while there is no room for it. */
+        /** Sends the record with the given number, starting at 0. May block while the buffer is full. */
         void send(long number, Acknowledgement acknowledgement);
 
-        /** Waits until everything that was sent is acknowledged or has failed. */
+        /** Waits until all sent records are acknowledged or have failed. */
         void flush();
     }
 
-    /** Told once of each record, on any thread. */
+    /** A callback that is called once per record, on any thread. */
     public interface Acknowledgement {
-        /** @param failure null if the record is acknowledged */
+        /** @param failure the error, or null if the record was acknowledged */
         void completed(@Nullable Throwable failure);
     }
 
-    /** Told when the times begin and end, on the sending thread. */
+    /** A listener for the phases of a run. It is called on the sending thread. */
     public interface Listener {
-        /** Does not listen. */
+        /** A listener that does nothing. */
         Listener NONE = new Listener() {};
 
-        /** @param nanos when the first record is due, by {@link System#nanoTime}; the others follow at their pace */
+        /**
+         * Called when the run starts.
+         *
+         * @param nanos the scheduled time of the first record, by {@link System#nanoTime}; later records follow at the
+         *     configured rate
+         */
         default void begins(long nanos) {}
 
-        /** The warm-up is over. */
+        /** Called when the warm-up ends. */
         default void measuringBegins() {}
 
-        /** The measured time is over; records may still be under way. */
+        /** Called when the measurement ends. Records may still be in flight. */
         default void measuringEnds() {}
     }
 
-    /** The clock, handed in by tests. */
+    /** The clock, which tests replace. */
     interface Time {
         Time SYSTEM = new Time() {
             @Override
@@ -64,13 +69,13 @@ public final class Load {
     }
 
     /**
-     * What was measured.
+     * The result of a run.
      *
-     * @param acknowledged records acknowledged in the measured time
-     * @param failed records that failed at any time
-     * @param duration the measured time
-     * @param latencyMicros from due to acknowledged, of records due in the measured time
-     * @param longestGap without an acknowledgement, in the measured time
+     * @param acknowledged the number of records acknowledged during the measurement
+     * @param failed the number of records that failed at any time
+     * @param duration the length of the measurement
+     * @param latencyMicros the time from schedule to acknowledgement, for the records scheduled during the measurement
+     * @param longestGap the longest time without an acknowledgement during the measurement
      */
     public record Result(
             long acknowledged, long failed, Duration duration, Histogram latencyMicros, Duration longestGap) {
@@ -98,11 +103,11 @@ public final class Load {
     private @Nullable Throwable firstFailure;
 
     /**
-     * For one run.
+     * Creates a generator for a single run.
      *
-     * @param ratePerSecond records; 0: as many as are taken
-     * @param warmUp how long to send before anything is measured
-     * @param duration how long to measure
+     * @param ratePerSecond the number of records per second, or 0 for unlimited
+     * @param warmUp how long to send before the measurement starts
+     * @param duration the length of the measurement
      */
     public Load(int ratePerSecond, Duration warmUp, Duration duration) {
         this(ratePerSecond, warmUp, duration, Time.SYSTEM);
@@ -115,12 +120,12 @@ public final class Load {
         this.time = time;
     }
 
-    /** {@link #run(Target, Listener)} with nobody who listens. */
+    /** Calls {@link #run(Target, Listener)} without a listener. */
     public Result run(Target target) {
         return run(target, Listener.NONE);
     }
 
-    /** Sends until the time is over and everything is acknowledged or has failed. */
+    /** Sends records until the measurement ends, and waits until all are acknowledged or have failed. */
     public Result run(Target target, Listener listener) {
         long start = time.nanos();
         measureFrom = start + warmUp.toNanos();
@@ -170,7 +175,7 @@ public final class Load {
         return new Result(acknowledged, failed, duration, latencyMicros.copy(), Duration.ofNanos(gapNanos));
     }
 
-    /** Why the first record that failed did. */
+    /** Returns the error of the first failed record, or null. */
     public synchronized @Nullable Throwable firstFailure() {
         return firstFailure;
     }

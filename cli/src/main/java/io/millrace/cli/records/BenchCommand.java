@@ -23,15 +23,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code millrace bench}: writes generated records and measures their acknowledgements. */
+/** The {@code millrace bench} command, which produces generated records and measures their acknowledgements. */
 @Command(
         name = "bench",
         mixinStandardHelpOptions = true,
         description = {
-            "Write generated records to a topic and measure their acknowledgements; or read what is there.",
+            "Measure produce throughput and latency with generated records, or read throughput with --read.",
             "",
-            "Without --rate as many as are taken; with it at an even pace, and latencies count from the time at which a"
-                    + " record was due (so that a stall is not left out). The first --warm-up is not measured."
+            "By default, records are sent as fast as the cluster accepts them. With --rate, they are sent at a fixed" + " rate, and latency is measured from each record's scheduled send time, so that stalls are included." + " The --warm-up period is not measured."
         },
         footer = {
             "",
@@ -60,7 +59,7 @@ public final class BenchCommand implements Callable<Integer> {
             names = {"-s", "--record-size"},
             paramLabel = "BYTES",
             defaultValue = "1024",
-            description = "Of each value. Default: 1024.")
+            description = "Size of each record value. Default: 1024.")
     private int recordSize;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -69,7 +68,7 @@ public final class BenchCommand implements Callable<Integer> {
             paramLabel = "TIME",
             defaultValue = "30s",
             converter = ConnectionOptions.DurationConverter.class,
-            description = "How long to measure. Default: 30s.")
+            description = "Length of the measurement. Default: 30s.")
     private Duration duration;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -78,32 +77,32 @@ public final class BenchCommand implements Callable<Integer> {
             paramLabel = "TIME",
             defaultValue = "10s",
             converter = ConnectionOptions.DurationConverter.class,
-            description = "How long to write before that. Default: 10s.")
+            description = "How long to produce before the measurement starts. Default: 10s.")
     private Duration warmUp;
 
     @Option(
             names = {"-r", "--rate"},
             paramLabel = "N",
             defaultValue = "0",
-            description = "Records a second. Default: as many as are taken.")
+            description = "Records per second. Default: unlimited.")
     private int rate;
 
     @Option(
             names = "--batch-size",
             paramLabel = "BYTES",
             defaultValue = "262144",
-            description = "Batches are closed before they pass it. Default: 262144.")
+            description = "Maximum size of a batch. Default: 262144.")
     private int batchSize;
 
     @Option(
             names = "--read",
-            description = "Read instead: all that is in the topic when the command starts, once, as fast as it comes.")
+            description = "Measure reading instead: read all existing records of the topic once, as fast as possible.")
     private boolean read;
 
-    @Option(names = "--any-replica", description = "With --read: replicas that do not lead as well.")
+    @Option(names = "--follower-read", description = "With --read, allow reading from followers.")
     private boolean fromReplicas;
 
-    @Option(names = "--json", description = "Print the result as a JSON document.")
+    @Option(names = "--json", description = "Print the result as JSON.")
     private boolean json;
 
     public BenchCommand(Console console) {
@@ -143,7 +142,7 @@ public final class BenchCommand implements Callable<Integer> {
     private void checkArguments() {
         if (recordSize < 0 || rate < 0 || duration.isZero()) {
             throw new ParameterException(
-                    spec.commandLine(), "--record-size and --rate are 0 or more, --duration is more than 0");
+                    spec.commandLine(), "--record-size and --rate must not be negative, and --duration must be positive");
         }
     }
 
@@ -191,10 +190,7 @@ public final class BenchCommand implements Callable<Integer> {
         } else {
             console.print(String.format(
                     Locale.ROOT,
-                    "%,d records acknowledged in %.1f s: %,.0f/s, %.1f MB/s%n"
-                            + "due to acknowledged: p50 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms%n"
-                            + "longest time without an acknowledgement: %.0f ms%n"
-                            + "failed: %,d%n",
+                    "%,d records acknowledged in %.1f s: %,.0f/s, %.1f MB/s%n" + "latency: p50 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms%n" + "longest time without an acknowledgement: %.0f ms%n" + "failed: %,d%n",
                     result.acknowledged(),
                     seconds,
                     perSecond,

@@ -4,13 +4,13 @@ import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.ProducerSettings;
 import picocli.CommandLine.Option;
 
-/** The option of every command that writes records. */
+/** The compression option of the commands that produce records. */
 final class CompressionOption {
     @Option(
             names = {"-z", "--compression"},
             paramLabel = "CODEC",
             defaultValue = "none",
-            description = "Of batches: none, gzip, snappy, lz4, zstd, or auto (by size). Default: none.")
+            description = "Batch compression: none, gzip, snappy, lz4, zstd, or auto (chosen by batch size). Default: none.")
     private BatchCompression compression = BatchCompression.NONE;
 
     ProducerSettings in(ProducerSettings settings) {

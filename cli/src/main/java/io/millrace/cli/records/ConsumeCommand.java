@@ -33,24 +33,23 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code millrace consume}: records to stdout. */
+/** The {@code millrace consume} command, which prints records to stdout. */
 @Command(
         name = "consume",
         mixinStandardHelpOptions = true,
         description = {
-            "Print the records of a topic, and wait for more until interrupted.",
+            "Print the records of a topic, and keep waiting for new ones until interrupted.",
             "",
-            "Starts with the records that are written from now on; with --until-end, at the first one that is"
-                    + " there. Within a partition the order is that of the offsets."
+            "By default, only new records are printed. With --until-end, reading starts at the earliest offset." + " The records of each partition are printed in offset order."
         },
         footer = {
             "",
-            "Formats, besides value, key-value (a tab between) and json (a document a line):",
-            "  a template in which %%v or %%s is the value, %%k the key, %%o the offset,",
-            "  %%p the partition, %%t the topic, %%T the timestamp in milliseconds,",
-            "  %%h the headers, %%S and %%K the sizes of value and key (-1: null), %%%% a",
-            "  percent sign; \\n \\t \\r \\0 \\\\ \\xNN as usual. As in kcat, a template has a",
-            "  line feed only where it says so.",
+            "Formats: value, key-value (tab-separated), json (one document per line), or a",
+            "kcat-style template, which adds no newline unless it contains \\n:",
+            "  %%v, %%s  value      %%t  topic        %%T  timestamp in milliseconds",
+            "  %%k      key        %%p  partition    %%S  value size (-1 if null)",
+            "  %%h      headers    %%o  offset       %%K  key size (-1 if null)",
+            "  %%%%      percent sign                Escapes: \\n \\t \\r \\0 \\\\ \\xNN",
             "",
             "Examples:",
             "  millrace consume orders --until-end > orders.txt",
@@ -80,43 +79,39 @@ public final class ConsumeCommand implements Runnable {
             names = {"-p", "--partition"},
             paramLabel = "N",
             split = ",",
-            description = "Read only this partition, or these: 0,2 or given again. Default: all.")
+            description = "Read only these partitions. Separate them with commas or repeat the option. Default: all.")
     private List<Integer> partitions = List.of();
 
-    @Option(names = "--from-beginning", description = "Start at the first record that is there.")
+    @Option(names = "--from-beginning", description = "Start at the earliest offset.")
     private boolean fromBeginning;
 
     @Nullable @Option(
             names = {"-o", "--offset"},
             paramLabel = "OFFSET",
-            description = "Start at this offset: a number, 'earliest', 'latest', or -N for the last N of each"
-                    + " partition.")
+            description = "Start at this offset: a number, 'earliest', 'latest', or -N for the last N records of each partition.")
     private String offset;
 
     @Nullable @Option(
             names = {"-t", "--from-timestamp"},
             paramLabel = "TIME",
-            description = "Start at the first record of each partition that is not older: milliseconds since 1970, or"
-                    + " 2026-11-21T12:00:00Z.")
+            description = "Start at the first record at or after this time. Use epoch milliseconds or ISO 8601, for example" + " 2026-11-21T12:00:00Z.")
     private String fromTimestamp;
 
     @Nullable @Option(
             names = {"-g", "--group"},
             paramLabel = "NAME",
-            description = "Read as a member of this consumer group, from where it has committed, and commit what is"
-                    + " printed. A group that has committed nothing starts at the first record that is there.")
+            description = "Join this consumer group, resume at its committed offsets, and commit the printed records." + " A new group starts at the earliest offset.")
     private String group;
 
     @Nullable @Option(
             names = {"-n", "--max-messages"},
             paramLabel = "N",
-            description = "Stop after so many records.")
+            description = "Exit after this many records.")
     private Long maxMessages;
 
     @Option(
             names = {"-e", "--until-end"},
-            description = "Stop at the last record that is there when the command starts. With --group: commit,"
-                    + " and stop at the end of the partitions assigned to this member.")
+            description = "Exit at the end offsets that the topic has when the command starts. With --group, exit at the end of" + " the partitions assigned to this member, after committing.")
     private boolean untilEnd;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -124,7 +119,7 @@ public final class ConsumeCommand implements Runnable {
             names = "--format",
             paramLabel = "FORMAT",
             defaultValue = "value",
-            description = "value, key-value, json, or a template. Default: value.")
+            description = "Output format: value, key-value, json, or a template (see below). Default: value.")
     private String format;
 
     public ConsumeCommand(Console console) {
@@ -151,20 +146,19 @@ public final class ConsumeCommand implements Runnable {
 
     private StartOffset checkArguments() {
         partitions.stream().filter(number -> number < 0).findFirst().ifPresent(number -> {
-            throw usage("--partition is 0 or more, not " + number);
+            throw usage("--partition is " + number + ", but must not be negative");
         });
         if (maxMessages != null && maxMessages < 0) {
-            throw usage("--max-messages is 0 or more, not " + maxMessages);
+            throw usage("--max-messages is " + maxMessages + ", but must not be negative");
         }
         if (fromBeginning && offset != null) {
-            throw usage("--from-beginning and --offset contradict each other");
+            throw usage("--from-beginning cannot be combined with --offset");
         }
         if (fromTimestamp != null && (fromBeginning || offset != null)) {
-            throw usage("--from-timestamp contradicts --from-beginning and --offset");
+            throw usage("--from-timestamp cannot be combined with --from-beginning or --offset");
         }
         if (group != null && (fromBeginning || offset != null || fromTimestamp != null || !partitions.isEmpty())) {
-            throw usage("with --group, the group says what is read and from where: none of --partition, --offset,"
-                    + " --from-beginning and --from-timestamp");
+            throw usage("--group cannot be combined with --partition, --offset, --from-beginning or --from-timestamp;" + " use 'millrace group reset-offsets' to change where a group starts");
         }
         if (fromTimestamp != null) {
             return startAt(fromTimestamp);
@@ -204,7 +198,7 @@ public final class ConsumeCommand implements Runnable {
                 ? IntStream.range(0, client.partitions(topic.name())).boxed().toList()
                 : partitions.stream().distinct().toList();
         if (start.isAbsolute() && chosen.size() > 1) {
-            throw usage("--offset " + offset + " needs one --partition, not " + chosen.size());
+            throw usage("--offset " + offset + " applies to a single partition, but " + chosen.size() + " are selected; choose one with --partition");
         }
         List<PartitionReader> readers = chosen.stream()
                 .map(number -> client.reader(topic.name(), number))
@@ -217,8 +211,7 @@ public final class ConsumeCommand implements Runnable {
             long first = start.isTime()
                     ? await(readers.get(i).offsetAt(start.number())).orElse(range.latest())
                     : start.in(range);
-            // Beyond the end there is nothing to print, but that is not what was asked for: the broker is asked, and
-            // says so.
+            // An offset beyond the end is an error, not an empty result. Fetch it anyway so that the broker reports it.
             boolean toTheEnd = untilEnd && first <= range.latest();
             tails.add(new Tail(readers.get(i), first, toTheEnd ? range.latest() : Long.MAX_VALUE));
         }
@@ -245,7 +238,7 @@ public final class ConsumeCommand implements Runnable {
         }
     }
 
-    /** One partition from where it was read last to where reading ends. */
+    /** The read position and the end offset of one partition. */
     private static final class Tail {
         final PartitionReader reader;
         final long endOffset;
@@ -262,12 +255,12 @@ public final class ConsumeCommand implements Runnable {
         }
     }
 
-    /** What a partition's fetch has brought. */
+    /** The result of one fetch. */
     private record Arrival(Tail tail, @Nullable FetchedRecords fetched, @Nullable Throwable thrown) {}
 
     /**
-     * Prints what arrives. Each partition has one fetch under way or one result waiting, which bounds the memory; the next fetch
-     * leaves before its predecessor's records are printed.
+     * The loop that prints fetched records. Each partition has either one fetch in flight or one result queued, which
+     * bounds the memory. The next fetch is sent before the previous result is printed.
      */
     private final class Printer {
         private final RecordFormat recordFormat;
@@ -300,7 +293,7 @@ public final class ConsumeCommand implements Runnable {
             }
         }
 
-        /** Whoever watches sees what is there before this waits for more. */
+        /** Returns the next result. Flushes the output before blocking, so that records appear promptly. */
         private Arrival nextArrival() throws IOException, InterruptedException {
             Arrival arrival = arrivals.poll();
             if (arrival == null) {
@@ -332,7 +325,7 @@ public final class ConsumeCommand implements Runnable {
             }
         }
 
-        @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes arrive.
+        @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes are queued.
         private void fetch(Tail tail) {
             tail.reader
                     .fetch(tail.nextOffset, FETCH)

@@ -4,16 +4,16 @@ import io.millrace.cli.support.CliException;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 
-/** {@code \n \t \r \0 \\ \xNN} in an option, which a shell hands on as they are. */
+/** The decoder for the escapes {@code \n \t \r \0 \\ \xNN} in option values, which shells pass on literally. */
 final class Escapes {
     private static final int HEX_DIGITS = 2;
 
     private Escapes() {}
 
     /**
-     * The bytes that are meant; everything else is UTF-8.
+     * Returns the bytes that the text denotes. Characters outside escapes are encoded as UTF-8.
      *
-     * @throws CliException if a backslash is followed by something else
+     * @throws CliException if an escape is invalid
      */
     static byte[] unescape(String text) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -29,7 +29,7 @@ final class Escapes {
         return bytes.toByteArray();
     }
 
-    /** What follows a backslash; returns how many characters that is. */
+    /** Decodes the escape after a backslash and returns the number of characters consumed. */
     private static int unescapeAt(String text, int at, ByteArrayOutputStream bytes) {
         char escape = at < text.length() ? text.charAt(at) : ' ';
         switch (escape) {
@@ -42,12 +42,12 @@ final class Escapes {
                 String hex =
                         text.substring(Math.min(at + 1, text.length()), Math.min(at + 1 + HEX_DIGITS, text.length()));
                 if (!hex.matches("[0-9a-fA-F]{2}")) {
-                    throw new CliException("'" + text + "': \\x needs two hexadecimal digits");
+                    throw new CliException("invalid escape in '" + text + "': \\x needs two hexadecimal digits");
                 }
                 bytes.write(Integer.parseInt(hex, 16));
                 return 1 + HEX_DIGITS;
             }
-            default -> throw new CliException("'" + text + "': after a backslash comes one of n t r 0 \\ xNN");
+            default -> throw new CliException("invalid escape in '" + text + "': use \\n, \\t, \\r, \\0, \\\\ or \\xNN");
         }
         return 1;
     }

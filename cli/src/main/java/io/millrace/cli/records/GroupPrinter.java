@@ -21,11 +21,17 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Prints what a member of a group is given, and commits what is printed. */
+/**
+ * The loop of {@code consume --group}. It prints the records assigned to a group member and commits them once they are
+ * printed.
+ */
 final class GroupPrinter {
     private static final int OUT_BUFFER_BYTES = 256 * 1024;
     private static final Duration POLL = Duration.ofSeconds(1);
-    /** For the last commit, and to leave the group: the others need not wait for the end of our session then. */
+    /**
+     * How long a shutdown waits for the final commit and for leaving the group. Leaving spares the other members the
+     * session timeout.
+     */
     private static final Duration LEAVING = Duration.ofSeconds(10);
 
     /** With {@code --until-end}, the longest time between two checks of the assignment. */
@@ -36,7 +42,7 @@ final class GroupPrinter {
     private final String topic;
     private final OutputStream out;
     private long remaining;
-    /** Interrupted from outside: what is printed is committed, and no more is taken. */
+    /** Set on SIGINT or SIGTERM. The printed records are then committed and polling stops. */
     private volatile boolean stopping;
 
     GroupPrinter(Console console, RecordFormat format, String topic, long remaining) {
@@ -49,8 +55,8 @@ final class GroupPrinter {
 
     /** @param stopAt the offset ranges at the start of the command, or null to wait for more records */
     void run(MillraceClient client, String group, @Nullable Map<TopicPartition, OffsetRange> stopAt) {
-        // By hand: a record counts when it is out of our hands. Whoever reads our output may take some time, though not
-        // for ever: other members wait for what we are to let go.
+        // Commit manually, because a record counts as consumed only once it is flushed to stdout. A slow reader gets a
+        // long poll interval, but not an infinite one, because other members may be waiting for revoked partitions.
         ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup(
                 GroupSettings.of(group).withAutoCommit(Duration.ZERO).withMaxPollInterval(Duration.ofMinutes(30)));
         CountDownLatch left = new CountDownLatch(1);

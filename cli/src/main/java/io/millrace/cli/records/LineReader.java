@@ -8,8 +8,8 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lines as bytes: cut at each line feed and nowhere else, so that everything else comes through unchanged. What follows the
- * last line feed is a line too, unless it is empty.
+ * A reader that splits a byte stream at line feeds and leaves all other bytes unchanged. Any bytes after the last line
+ * feed form a final line.
  */
 final class LineReader {
     private static final int CAPACITY_INITIAL = 256 * 1024;
@@ -27,15 +27,15 @@ final class LineReader {
         this.lineBytesMax = lineBytesMax;
     }
 
-    /** The number of the line that {@link #next()} gave last; the first is 1. */
+    /** Returns the number of the line that {@link #next()} returned last, starting at 1. */
     long lineNumber() {
         return lineNumber;
     }
 
     /**
-     * The next line without its line feed; null at the end.
+     * Returns the next line without its line feed, or null at the end of the input.
      *
-     * @throws CliException if the line is longer than is allowed
+     * @throws CliException if the line is too long
      */
     @Nullable Bytes next() throws IOException {
         int scanned = start;
@@ -49,7 +49,7 @@ final class LineReader {
             }
             if (end - start > lineBytesMax) {
                 throw new CliException(
-                        "line " + (lineNumber + 1) + " is longer than " + lineBytesMax + " bytes: not sent");
+                        "line " + (lineNumber + 1) + " was not sent: it exceeds the limit of " + lineBytesMax + " bytes");
             }
             scanned = end - start;
             if (atEnd || !fill()) {
@@ -67,7 +67,7 @@ final class LineReader {
         return Bytes.wrap(Arrays.copyOfRange(buffer, start, lineEnd));
     }
 
-    /** Takes what is there now, so that a line from a terminal or a slow pipe is sent at once. */
+    /** Reads only the bytes that are available, so that a line from a terminal or a slow pipe is sent immediately. */
     private boolean fill() throws IOException {
         if (start > 0) {
             System.arraycopy(buffer, start, buffer, 0, end - start);

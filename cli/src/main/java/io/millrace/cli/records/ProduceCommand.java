@@ -35,16 +35,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code millrace produce}: each line becomes a record. */
+/** The {@code millrace produce} command, which sends each input line as a record. */
 @Command(
         name = "produce",
         mixinStandardHelpOptions = true,
         description = {
-            "Write the lines of stdin, or of a file, to a topic: each line is a record.",
+            "Send each line of stdin or a file to a topic as one record.",
             "",
-            "Lines are bytes, cut at line feeds only. A failed attempt is repeated until --timeout; then reading"
-                    + " and writing stop, and the exit status is 1. What was acknowledged is on the disks of a majority, unless the"
-                    + " topic's flush.policy says otherwise."
+            "Input is treated as raw bytes and split at line feeds. Failed sends are retried until --timeout; then the" + " command stops with exit status 1. Acknowledged records are on disk on a majority of replicas, unless" + " the topic's flush.policy is weaker."
         },
         footer = {
             "",
@@ -56,7 +54,7 @@ public final class ProduceCommand implements Callable<Integer> {
     private static final int LINE_BYTES_MAX = 16 * 1024 * 1024;
     private static final int LINES_BETWEEN_LOOKS = 256;
     private static final long PROGRESS_NANOS = 500_000_000L;
-    /** For what was read when somebody interrupts. */
+    /** How long a shutdown waits for the lines that were already read. */
     private static final Duration LEAVING = Duration.ofSeconds(10);
 
     private final Console console;
@@ -77,39 +75,38 @@ public final class ProduceCommand implements Callable<Integer> {
     @Nullable @Option(
             names = {"-f", "--file"},
             paramLabel = "FILE",
-            description = "Read this file. Default, and '-': stdin.")
+            description = "Read from this file, or from stdin if it is '-'. Default: stdin.")
     private String file;
 
     @Nullable @Option(
             names = {"-K", "--key-separator"},
             paramLabel = "SEPARATOR",
-            description = "What stands between key and value on each line, at its first occurrence; \\t is a tab."
-                    + " Default: no keys.")
+            description = "Split each line into key and value at the first occurrence of this separator. Use \\t for a tab." + " Default: no keys.")
     private String keySeparator;
 
     @Nullable @Option(
             names = {"-p", "--partition"},
             paramLabel = "N",
-            description = "Write to this partition. Default: by the key's hash, or without keys to each in turn.")
+            description = "Send all records to this partition. Default: partition by key hash, and spread records without a key.")
     private Integer partition;
 
-    @Option(names = "--progress", description = "Show progress on stderr even if that is not a terminal.")
+    @Option(names = "--progress", description = "Show progress on stderr even if it is not a terminal.")
     private boolean progress;
 
-    @Option(names = "--json", description = "Print the summary as a JSON document to stdout, not as text to stderr.")
+    @Option(names = "--json", description = "Print the summary as JSON to stdout instead of as text to stderr.")
     private boolean json;
 
-    /** The first line that failed, and why. */
+    /** A failed line and its error. */
     private record LineFailure(long lineNumber, MillraceException failure) {}
 
     private final AtomicReference<@Nullable LineFailure> firstFailure = new AtomicReference<>();
-    /** Complete when there is nothing more to send: at the end of the input, or when a line has failed. */
+    /** Completes at the end of the input, or when a line has failed. */
     private final CompletableFuture<@Nullable Void> sending = new CompletableFuture<>();
 
     private @Nullable CliException badInput;
     private volatile boolean stopping;
     private volatile long linesRead;
-    /** With which the command ends; less than 0 until that is said. */
+    /** The exit status. Negative until the summary is printed. */
     private int status = -1;
 
     private long startedNanos;
@@ -133,7 +130,7 @@ public final class ProduceCommand implements Callable<Integer> {
                         .withDeliveryTimeout(connection.timeout())
                         .withBlockMax(connection.timeout()))) {
             var unused =
-                    client.partitions(topic.name()); // an unknown topic fails here, even if there is nothing to write
+                    client.partitions(topic.name()); // fail on an unknown topic even if the input is empty
             AtInterrupt.run(() -> end(producer), () -> {
                 try {
                     sendUntilFailure(new LineReader(in, LINE_BYTES_MAX), separator, producer);
@@ -141,18 +138,18 @@ public final class ProduceCommand implements Callable<Integer> {
                     badInput = e;
                 }
                 producer.flush();
-                // Here already, since the end of the input and an interrupt often come together.
+                // Summarize while the shutdown hook is installed, because Ctrl-C often ends the input at the same time.
                 summarizeOnce(producer.stats());
             });
             return summarizeOnce(producer.stats());
         }
     }
 
-    /** Interrupted from outside: no more lines are read, those that were are still written, and it is said how many. */
+    /** Handles SIGINT or SIGTERM. Stops reading, delivers the lines that were already read, and prints the summary. */
     private void end(Producer producer) {
         stopping = true;
         boolean unused = producer.close(LEAVING);
-        unused = producer.close(LEAVING); // a line may just have found room in the buffer when it was closed
+        unused = producer.close(LEAVING); // a blocked send may have obtained buffer space during the first close
         summarizeOnce(producer.stats());
     }
 
@@ -165,7 +162,7 @@ public final class ProduceCommand implements Callable<Integer> {
 
     private void checkArguments() {
         if (partition != null && partition < 0) {
-            throw new ParameterException(spec.commandLine(), "--partition is 0 or more, not " + partition);
+            throw new ParameterException(spec.commandLine(), "--partition is " + partition + ", but must not be negative");
         }
         if (keySeparator != null && keySeparator.isEmpty()) {
             throw new ParameterException(spec.commandLine(), "--key-separator must not be empty");
@@ -187,13 +184,16 @@ public final class ProduceCommand implements Callable<Integer> {
         try {
             return Files.newInputStream(Path.of(file));
         } catch (NoSuchFileException e) {
-            throw new CliException("there is no file " + file);
+            throw new CliException("file not found: " + file);
         } catch (IOException e) {
             throw new CliException("cannot read " + file + ": " + e.getMessage());
         }
     }
 
-    /** Reads on a thread of its own: who waits for the next line, perhaps for hours, would not hear that one before it has failed. */
+    /**
+     * Sends all lines, reading them on a separate thread. A read can block for hours, and a failed send must end the
+     * command anyway.
+     */
     private void sendUntilFailure(LineReader lines, byte @Nullable [] separator, Producer producer) {
         Thread reader = new Thread(
                 () -> {
@@ -243,7 +243,7 @@ public final class ProduceCommand implements Callable<Integer> {
         if (separator != null) {
             int at = indexOf(line, separator);
             if (at < 0) {
-                throw new CliException("line " + lineNumber + " has no key separator: stopped there");
+                throw new CliException("stopped at line " + lineNumber + ": it has no key separator");
             }
             key = line.slice(0, at);
             value = line.slice(at + separator.length, line.size());
@@ -252,7 +252,7 @@ public final class ProduceCommand implements Callable<Integer> {
         return partition == null ? record : record.toPartition(partition);
     }
 
-    @SuppressWarnings("FutureReturnValueIgnored") // Failures are kept; successes are counted by the producer.
+    @SuppressWarnings("FutureReturnValueIgnored") // Failures are recorded here, and the producer counts successes.
     private void send(ProducerRecord record, long lineNumber, Producer producer) {
         producer.send(record).whenComplete((position, thrown) -> {
             if (thrown != null) {

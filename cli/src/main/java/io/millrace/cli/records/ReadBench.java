@@ -15,7 +15,9 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a topic from its first record to what is its last when it begins, and measures how long that takes. */
+/**
+ * A benchmark that reads a topic from its earliest offsets to the end offsets at startup, and reports the throughput.
+ */
 final class ReadBench {
     private static final Duration POLL = Duration.ofSeconds(1);
 

@@ -16,16 +16,16 @@ import java.util.Base64;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** How {@code consume} prints a record. */
+/** An output format of {@code millrace consume}. */
 @FunctionalInterface
 interface RecordFormat {
-    /** Writes the record with what ends it. */
+    /** Writes the record, including its terminator. */
     void write(OutputStream out, String topic, int partition, StoredRecord record) throws IOException;
 
     /**
-     * One of the named formats, or a template with kcat's directives.
+     * Parses a format name, or a template with kcat's directives.
      *
-     * @throws CliException if it is neither
+     * @throws CliException if the text is neither
      */
     static RecordFormat parse(String text) {
         return switch (text) {
@@ -38,7 +38,7 @@ interface RecordFormat {
             default -> {
                 if (text.indexOf('%') < 0) {
                     throw new CliException(
-                            "--format is value, key-value, json or a template like '%k=%v\\n', not '" + text + "'");
+                            "invalid --format '" + text + "': expected value, key-value, json or a template such as '%k=%v\\n'");
                 }
                 yield template(text);
             }
@@ -94,7 +94,7 @@ interface RecordFormat {
             case 'h' -> (out, topic, partition, record) -> writeHeaders(out, record.headers());
             default ->
                 throw new CliException(
-                        "--format: %" + directive + " means nothing; there are %v %k %o %p %t %T %h %S %K and %%");
+                        "unknown directive %" + directive + " in --format: use %v, %k, %o, %p, %t, %T, %h, %S, %K or %%");
         };
     }
 
@@ -112,7 +112,7 @@ interface RecordFormat {
         out.write(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** As kcat: -1 for null. */
+    /** Returns the size, or -1 for null as kcat does. */
     private static int sizeOf(@Nullable Bytes bytes) {
         return bytes == null ? -1 : bytes.size();
     }
@@ -148,7 +148,10 @@ interface RecordFormat {
         json.writeEndObject();
     }
 
-    /** As text where it is UTF-8, and otherwise under another name, so that nobody takes one for the other. */
+    /**
+     * Writes valid UTF-8 as text. Other bytes are written in Base64 under a different field name, so that the two
+     * cannot be confused.
+     */
     private static void writeJson(JsonGenerator json, String name, @Nullable Bytes bytes) throws IOException {
         if (bytes == null) {
             json.writeNullField(name);

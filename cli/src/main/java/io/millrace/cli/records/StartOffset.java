@@ -5,10 +5,10 @@ import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
 
 /**
- * Where to start in a partition.
+ * The start position of {@code millrace consume} in a partition.
  *
- * @param from what the number counts from
- * @param number the offset, how many records before the end, or milliseconds since 1970
+ * @param from how to interpret the number
+ * @param number an offset, a number of records before the end, or epoch milliseconds
  */
 record StartOffset(From from, long number) {
     enum From {
@@ -22,9 +22,9 @@ record StartOffset(From from, long number) {
     static final StartOffset LATEST = new StartOffset(From.LATEST, 0);
 
     /**
-     * Reads {@code earliest}, {@code latest}, an offset, or a negative number: so many before the end.
+     * Parses {@code earliest}, {@code latest}, an offset, or a negative number of records before the end.
      *
-     * @throws IllegalArgumentException with a message for the user, if it is none of these
+     * @throws IllegalArgumentException with a message for the user if the text is invalid
      */
     static StartOffset parse(String text) {
         if (text.equals("earliest") || text.equals("beginning")) {
@@ -41,9 +41,9 @@ record StartOffset(From from, long number) {
     }
 
     /**
-     * The first record that is not older than a time: milliseconds since 1970, or ISO 8601 with a time zone.
+     * Parses a start time in epoch milliseconds, or in ISO 8601 with a time zone.
      *
-     * @throws IllegalArgumentException with a message for the user, if it is neither
+     * @throws IllegalArgumentException with a message for the user if the text is invalid
      */
     static StartOffset atTime(String text) {
         if (text.matches("[0-9]{1,18}")) {
@@ -54,29 +54,30 @@ record StartOffset(From from, long number) {
                     From.TIME, OffsetDateTime.parse(text).toInstant().toEpochMilli());
         } catch (DateTimeParseException e) {
             throw new IllegalArgumentException(
-                    "'" + text
-                            + "' is neither milliseconds nor a time with its zone, like 2026-11-21T12:00:00Z or …+01:00",
+                    "'" + text + "' is neither epoch milliseconds nor an ISO 8601 time with a zone, such as 2026-11-21T12:00:00Z",
                     e);
         }
     }
 
-    /** Whether it is looked up by timestamp. */
+    /** Returns whether the offset must be looked up by timestamp. */
     boolean isTime() {
         return from == From.TIME;
     }
 
-    /** Whether it means another record in each partition's own numbering. */
+    /** Returns whether this is an absolute offset, which is meaningful for a single partition only. */
     boolean isAbsolute() {
         return from == From.OFFSET;
     }
 
-    /** The offset in a partition with this range; one that is out of range stays so, for the broker to refuse. */
+    /**
+     * Resolves the offset within the given range. An absolute offset is not clamped, so that the broker can reject it.
+     */
     long in(OffsetRange range) {
         return switch (from) {
             case OFFSET -> number;
             case EARLIEST -> range.earliest();
             case LATEST -> Math.max(range.earliest(), range.latest() - number);
-            case TIME -> throw new IllegalStateException("a time is looked up by a broker");
+            case TIME -> throw new IllegalStateException("a timestamp must be resolved by a broker");
         };
     }
 }

@@ -2,9 +2,9 @@ package io.millrace.cli.support;
 
 import io.millrace.client.common.MillraceException;
 
-/** A failure in one line, with what to do next where that is known. */
+/** A formatter that turns an error into one line, with a suggested next step where one is known. */
 public final class Advice {
-    /** "HTTP/", as gRPC tells what it has received instead of its own protocol. */
+    /** The text {@code HTTP/} in hexadecimal, which is how gRPC reports an HTTP/1 response. */
     private static final String HTTP_SPOKEN = "485454502f";
 
     private Advice() {}
@@ -17,7 +17,7 @@ public final class Advice {
         String advice = adviceFor(failure);
         String message = message(failure).replaceAll("\\s*\\R\\s*", " ");
         if (failure.isOutcomeUnknown()) {
-            message += " (it may have been applied all the same)";
+            message += " (the request may have been applied)";
         }
         return advice.isEmpty() ? message : message + "; " + advice;
     }
@@ -26,37 +26,36 @@ public final class Advice {
         return switch (failure.reason()) {
             case CONNECTION_FAILED ->
                 message(failure).contains(HTTP_SPOKEN)
-                        ? "that port speaks HTTP; clients have another one, 9092 by default"
-                        : "is the cluster running? start one with 'millrace quickstart', or name a broker with --bootstrap host:port";
+                        ? "this is an HTTP port; use the broker's client port (9092 by default)"
+                        : "check that the cluster is running, set the address with --bootstrap-server HOST:PORT, or start a local cluster with" + " 'millrace quickstart'";
             case UNKNOWN_TOPIC ->
                 "see 'millrace topic list', or create it with 'millrace topic create "
                         + failure.metadata().getOrDefault("topic", "TOPIC") + "'";
-            case UNKNOWN_PARTITION -> "partitions begin at 0; 'millrace topic describe' shows them";
-            case UNKNOWN_BROKER -> "'millrace cluster' shows all there are";
-            case LEADER_NOT_TRANSFERRED -> "'millrace topic describe' shows the replicas, and which are in sync";
+            case UNKNOWN_PARTITION -> "partition numbers start at 0; see 'millrace topic describe'";
+            case UNKNOWN_BROKER -> "list the brokers with 'millrace cluster'";
+            case LEADER_NOT_TRANSFERRED -> "check the replicas and which of them are in sync with 'millrace topic describe'";
             case OFFSET_OUT_OF_RANGE -> {
                 String earliest = failure.metadata().get("earliest_offset");
                 String latest = failure.metadata().get("latest_offset");
                 yield earliest == null || latest == null
-                        ? "--from-beginning starts at the first that can be read"
-                        : "offsets " + earliest + " to " + latest
-                                + " can be read; --from-beginning starts at the first";
+                        ? "use --from-beginning to start at the earliest offset"
+                        : "valid offsets are " + earliest + " to " + latest + "; use --from-beginning to start at the earliest";
             }
-            case TOPIC_ALREADY_EXISTS -> "--if-not-exists makes this no error";
-            case INVALID_REPLICATION_FACTOR -> "'millrace cluster' shows how many brokers there are";
-            case UNKNOWN_GROUP -> "'millrace group list' shows all there are";
+            case TOPIC_ALREADY_EXISTS -> "use --if-not-exists to ignore this error";
+            case INVALID_REPLICATION_FACTOR -> "check the number of brokers with 'millrace cluster'";
+            case UNKNOWN_GROUP -> "list the groups with 'millrace group list'";
             case GROUP_NOT_EMPTY ->
-                "stop its consumers first, and wait for the sessions of static ones; 'millrace group describe --members' shows them";
+                "stop the group's consumers and wait for the sessions of static members to expire;" + " see 'millrace group describe --members'";
             case NO_LEADER, CONTROLLER_UNAVAILABLE, COORDINATOR_UNAVAILABLE ->
-                "a majority must be up: 'millrace cluster' shows which brokers are";
-            case CONNECTION_LOST, NO_ANSWER, OUTCOME_UNKNOWN, BROKER_NOT_READY ->
-                "'millrace cluster' shows which brokers are up";
-            case OVERLOADED -> "try again later, or allow more time with --timeout";
-            case DISK_FULL -> "free space on that broker's disk, or lower its millrace.disk-reserve";
+                "a majority of the replicas must be up; check the brokers with 'millrace cluster'";
+            case CONNECTION_LOST, NO_RESPONSE, OUTCOME_UNKNOWN, BROKER_NOT_READY ->
+                "check which brokers are up with 'millrace cluster'";
+            case OVERLOADED -> "try again later, or increase --timeout";
+            case DISK_FULL -> "free up disk space on that broker, or lower its millrace.disk-reserve";
             case NOT_ENOUGH_REPLICAS ->
                 "start the brokers that are down, or lower min.insync.replicas with 'millrace topic alter'";
-            case PROTOCOL_MISMATCH -> "is --bootstrap the client port of a Millrace broker?";
-            case REPLICA_FAILED, INTERNAL_FAULT -> "the broker's log tells more";
+            case PROTOCOL_MISMATCH -> "check that --bootstrap-server is the client port of a Millrace broker";
+            case REPLICA_FAILED, INTERNAL_ERROR -> "see the broker's log for details";
             default -> "";
         };
     }

@@ -2,11 +2,14 @@ package io.millrace.cli.support;
 
 import java.util.concurrent.locks.LockSupport;
 
-/** Work that has something left to do if the process is told to end (SIGINT, SIGTERM) meanwhile. */
+/** A helper that runs work with a shutdown hook, for cleanup on SIGINT or SIGTERM. */
 public final class AtInterrupt {
     private AtInterrupt() {}
 
-    /** Does not return if the process ends: whoever was interrupted has nothing more to say. */
+    /**
+     * Runs the work. If the JVM starts shutting down meanwhile, the hook runs and this method never returns, so the
+     * interrupted command prints nothing more.
+     */
     public static void run(Runnable atInterrupt, Runnable work) {
         Thread hook = new Thread(atInterrupt, "at-interrupt");
         Runtime.getRuntime().addShutdownHook(hook);

@@ -3,7 +3,7 @@ package io.millrace.cli.support;
 import java.io.IOException;
 import java.util.Locale;
 
-/** Ends a command: with a message for the user and status 1, or quietly because nobody reads any more. */
+/** An error that ends a command with a message and exit status 1, or silently if stdout was closed by its reader. */
 public final class CliException extends RuntimeException {
     private final boolean quiet;
 
@@ -16,7 +16,7 @@ public final class CliException extends RuntimeException {
         this.quiet = quiet;
     }
 
-    /** For a failure to write to stdout: a reader that went away ({@code | head}) is no failure. */
+    /** Wraps a failed write to stdout. A closed pipe, as with {@code | head}, does not count as an error. */
     public static CliException writing(IOException e) {
         String message = String.valueOf(e.getMessage());
         String lower = message.toLowerCase(Locale.ROOT);

@@ -7,7 +7,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** A command that asks the cluster something. What is wrong with its arguments it says before it connects. */
+/** The base class of commands that call the cluster. Arguments are validated before connecting. */
 public abstract class ClientCommand implements Runnable {
     private static final Duration LOOK_EVERY = Duration.ofMillis(500);
 
@@ -32,12 +32,16 @@ public abstract class ClientCommand implements Runnable {
         }
     }
 
-    /** @throws ParameterException if its arguments make no sense together */
+    /**
+     * Validates the arguments.
+     *
+     * @throws ParameterException if they are invalid or inconsistent
+     */
     protected void check() {}
 
     protected abstract void run(MillraceClient client);
 
-    /** How long the cluster may go on without doing anything. */
+    /** Returns how long to wait while the cluster makes no progress. */
     public final Duration timeout() {
         return connection.timeout();
     }
@@ -51,9 +55,9 @@ public abstract class ClientCommand implements Runnable {
     }
 
     /**
-     * Until it is time to look again at what goes on in the cluster.
+     * Sleeps for one polling interval.
      *
-     * @param interrupted what to say if the user has enough of waiting
+     * @param interrupted the error message if the wait is interrupted
      */
     public static void pause(String interrupted) {
         try {

@@ -12,11 +12,11 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.TypeConversionException;
 
-/** The options of every command that talks to a cluster. */
+/** The options of every command that connects to a cluster. */
 public final class ConnectionOptions {
     private static final String VARIABLE = "MILLRACE_BOOTSTRAP";
     private static final String DEFAULT_BOOTSTRAP = "localhost:9092";
-    /** For so long a cluster may be on its way up before the address is called wrong. */
+    /** How long to wait for a cluster that may still be starting before reporting the address as unreachable. */
     private static final Duration FIRST_CONTACT = Duration.ofSeconds(3);
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -24,10 +24,9 @@ public final class ConnectionOptions {
     private CommandSpec command;
 
     @Nullable @Option(
-            names = {"-b", "--bootstrap"},
+            names = {"-b", "--bootstrap-server"},
             paramLabel = "HOST:PORT[,HOST:PORT]",
-            description = "Brokers to ask first; any one of the cluster is enough. Default: $MILLRACE_BOOTSTRAP,"
-                    + " then the brokers of a running quickstart, then localhost:9092.")
+            description = "Brokers to connect to first; one reachable broker is enough. Default: $MILLRACE_BOOTSTRAP," + " then a running quickstart cluster, then localhost:9092.")
     private String bootstrap;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -36,15 +35,15 @@ public final class ConnectionOptions {
             paramLabel = "TIME",
             defaultValue = "30s",
             converter = DurationConverter.class,
-            description = "How long to go on trying while the cluster cannot answer: 500ms, 10s, 2m. Default: 30s.")
+            description = "How long to keep retrying, for example 500ms, 10s or 2m. Default: 30s.")
     private Duration timeout;
 
-    /** How long one call, or one record, may take with all its retries. */
+    /** Returns the time limit for one call or one record, including retries. */
     public Duration timeout() {
         return timeout;
     }
 
-    /** A client for these options, not connected yet. */
+    /** Creates a client for these options. It connects lazily. */
     public MillraceClient client(Console console) {
         return MillraceClient.builder()
                 .bootstrap(addresses(console))
@@ -59,18 +58,18 @@ public final class ConnectionOptions {
         try {
             return HostPort.parseList(chosen);
         } catch (IllegalArgumentException e) {
-            String where = bootstrap != null ? "--bootstrap" : "$" + VARIABLE;
+            String where = bootstrap != null ? "--bootstrap-server" : "$" + VARIABLE;
             throw new ParameterException(command.commandLine(), where + ": " + e.getMessage(), e);
         }
     }
 
-    /** {@code 500ms}, {@code 10s}, {@code 2m}; a number alone is seconds. */
+    /** A converter for durations such as {@code 500ms}, {@code 10s} and {@code 2m}. A plain number means seconds. */
     public static final class DurationConverter implements ITypeConverter<Duration> {
         @Override
         public Duration convert(String text) {
             String number = text.replaceFirst("(ms|s|m)$", "");
             if (!number.matches("[0-9]{1,9}") || Long.parseLong(number) == 0) {
-                throw new TypeConversionException("'" + text + "' is not a time like 500ms, 10s or 2m");
+                throw new TypeConversionException("'" + text + "' is not a positive duration such as 500ms, 10s or 2m");
             }
             long value = Long.parseLong(number);
             if (text.endsWith("ms")) {

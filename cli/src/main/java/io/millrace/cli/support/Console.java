@@ -12,17 +12,20 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a command sees of the world.
+ * The standard streams and the environment of a command.
  *
- * @param in bytes, unbuffered
- * @param out bytes, unbuffered
- * @param err text for people
- * @param environment variables
- * @param errIsTerminal whether somebody watches {@code err}
+ * @param in unbuffered standard input
+ * @param out unbuffered standard output
+ * @param err standard error, for human-readable text
+ * @param environment the environment variables
+ * @param errIsTerminal whether {@code err} is a terminal
  */
 public record Console(
         InputStream in, OutputStream out, PrintStream err, Map<String, String> environment, boolean errIsTerminal) {
-    /** The process's own. The launcher tells about the terminal, since Java 17 cannot ask. */
+    /**
+     * Returns the console of this process. The launcher passes in whether stderr is a terminal, because Java 17 cannot
+     * detect that.
+     */
     public static Console ofProcess() {
         return new Console(
                 new FileInputStream(FileDescriptor.in),
@@ -33,9 +36,9 @@ public record Console(
     }
 
     /**
-     * Prints a text to {@code out}, whole.
+     * Prints text to {@code out}.
      *
-     * @throws CliException if that is not possible
+     * @throws CliException if the write fails
      */
     public void print(String text) {
         try {
@@ -51,9 +54,10 @@ public record Console(
     }
 
     /**
-     * Prints what a command has done so far. If nobody reads any more ({@code | head}), there is still the rest to do.
+     * Prints a progress message to {@code out}. A closed pipe, as with {@code | head}, is ignored so that the command
+     * still finishes its work.
      *
-     * @throws CliException if it cannot be printed for another reason
+     * @throws CliException if the write fails for another reason
      */
     public void report(String text) {
         try {

@@ -8,8 +8,8 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 
 /**
- * One JSON document on one line. Jackson's streaming core alone: data binding would double the start-up time. Names and
- * types follow "JSON conventions" in {@code docs/operations.md}.
+ * A writer for single-line JSON documents. It uses only Jackson's streaming API, because data binding would double the
+ * startup time. Field names and types follow the same conventions as the HTTP API.
  */
 public final class Json {
     private static final JsonFactory FACTORY = new JsonFactory();
@@ -26,7 +26,7 @@ public final class Json {
         try (JsonGenerator json = FACTORY.createGenerator(bytes)) {
             writer.writeTo(json);
         } catch (IOException e) {
-            throw new UncheckedIOException("memory cannot fail", e);
+            throw new UncheckedIOException("unexpected I/O error while writing JSON to memory", e);
         }
         return bytes.toString(StandardCharsets.UTF_8) + "\n";
     }

@@ -3,7 +3,7 @@ package io.millrace.cli.support;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Columns of text, as wide as their widest cell. */
+/** A text table whose columns are as wide as their widest cell. */
 public final class Table {
     private static final String GAP = "  ";
 
@@ -22,7 +22,7 @@ public final class Table {
         return this;
     }
 
-    /** All rows, each ending in a line feed; no trailing blanks, so that scripts can cut. */
+    /** Returns all rows, each ending in a line feed. Rows have no trailing spaces, so that scripts can split them. */
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder();

@@ -1,6 +1,6 @@
 package io.millrace.cli.support;
 
-/** Words for people. */
+/** Formatting helpers for human-readable output. */
 public final class Text {
     private Text() {}
 
@@ -12,7 +12,7 @@ public final class Text {
         return count(number, "record", "records");
     }
 
-    /** @param part of the whole, or of the mean, which is 1 */
+    /** Formats a ratio as a percentage, where 1 is 100 %. */
     public static String percent(double part) {
         return Math.round(100 * part) + " %";
     }

@@ -6,7 +6,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** The argument of every command that reads or writes one topic. */
+/** The topic argument of the commands that read or write one topic. */
 public final class TopicArgument {
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec(Spec.Target.MIXEE)
@@ -14,8 +14,8 @@ public final class TopicArgument {
 
     private String name = "";
 
-    @Parameters(paramLabel = "TOPIC", description = "Its name; it must exist.")
-    @SuppressWarnings("UnusedMethod") // picocli calls it.
+    @Parameters(paramLabel = "TOPIC", description = "Name of an existing topic.")
+    @SuppressWarnings("UnusedMethod") // Called by picocli.
     private void setName(String given) {
         TopicName.problemWith(given).ifPresent(problem -> {
             throw new ParameterException(command.commandLine(), problem);
@@ -23,7 +23,7 @@ public final class TopicArgument {
         name = given;
     }
 
-    /** One that a topic can have. */
+    /** Returns the validated topic name. */
     public String name() {
         return name;
     }

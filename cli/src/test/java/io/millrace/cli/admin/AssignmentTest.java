@@ -11,7 +11,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class AssignmentTest {
     @Test
-    void partitionsComeInTheirOrderWhateverTheOrderOfTheOptions() {
+    void partitionsAreSortedRegardlessOfOptionOrder() {
         assertThat(Assignment.parse(List.of("4=1,2,3", "3=2"))).isEqualTo(Map.of(3, List.of(2), 4, List.of(1, 2, 3)));
         assertThat(Assignment.parse(List.of("4=1", "3=2")).firstKey()).isEqualTo(3);
         assertThat(Assignment.parse(List.of())).isEmpty();
@@ -22,13 +22,13 @@ class AssignmentTest {
     void whatIsNoAssignmentIsSaid(String text) {
         assertThatThrownBy(() -> Assignment.parse(List.of(text)))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("--assign " + text + " is not PARTITION=BROKER");
+                .hasMessageContaining("invalid --assign '" + text + "': expected PARTITION=BROKER");
     }
 
     @Test
-    void noPartitionIsNamedTwiceOrLeftOut() {
+    void rejectsDuplicateAndSkippedPartitions() {
         assertThatThrownBy(() -> Assignment.parse(List.of("0=1", "0=2"))).hasMessageContaining("partition 0 twice");
         assertThatThrownBy(() -> Assignment.parse(List.of("0=1", "2=2")))
-                .hasMessageContaining("leaves out a partition between 0 and 2");
+                .hasMessageContaining("skips a partition between 0 and 2");
     }
 }

@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class ClusterStatusTest {
-    /** What a broker says: all of them counted, the first 100 named. */
+    /** Returns a problem as a broker reports it, with the total count and at most 100 affected resources. */
     private static Problem problem(String name, int from, int count) {
         List<Affected> named = IntStream.range(from, from + Math.min(100, count))
                 .mapToObj(i -> new Affected("orders-" + i, "", Instant.EPOCH.plusSeconds(from)))
@@ -24,13 +24,13 @@ class ClusterStatusTest {
     }
 
     @Test
-    void whatEachBrokerSeesAloneIsAddedUp() {
+    void countsOfDisjointReportsAreAdded() {
         assertThat(count(problem("UNDER_REPLICATED", 0, 5_000), problem("UNDER_REPLICATED", 5_000, 4_000)))
                 .isEqualTo(9_000);
     }
 
     @Test
-    void whatAllSeeIsCountedOnce() {
+    void overlappingReportsAreCountedOnce() {
         assertThat(count(problem("NO_LEADER", 0, 5_000), problem("NO_LEADER", 0, 4_999)))
                 .isEqualTo(5_000);
         assertThat(count(problem("NO_LEADER", 0, 3), problem("NO_LEADER", 2, 3)))

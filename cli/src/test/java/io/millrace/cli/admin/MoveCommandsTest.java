@@ -46,15 +46,15 @@ class MoveCommandsTest {
 
     @ParameterizedTest
     @ValueSource(strings = {"orders", "orders:", ":0", "orders:x", "orders:-1", "a/b:0"})
-    void aPartitionIsNamedByTopicAndNumber(String partition) {
+    void reassignRejectsMalformedPartitionArguments(String partition) {
         assertThat(errorOf("topic", "reassign", partition, "--to", "1"))
-                .contains("'" + partition + "' is not TOPIC:PARTITION, such as orders:0");
+                .contains("invalid partition '" + partition + "': expected TOPIC:PARTITION, for example orders:0");
     }
 
     @Test
-    void whereToIsSaidOrThatItIsUndone() {
+    void reassignRequiresExactlyOneAction() {
         String either =
-                "either TOPIC:PARTITION with --to or --cancel, or TOPIC with --replication-factor, or nothing of that";
+                "expected TOPIC:PARTITION with --to or --cancel, TOPIC with --replication-factor, or no arguments";
         assertThat(errorOf("topic", "reassign", "orders:0")).contains(either);
         assertThat(errorOf("topic", "reassign", "orders:0", "--to", "1", "--cancel"))
                 .contains(either);
@@ -66,7 +66,7 @@ class MoveCommandsTest {
     }
 
     @Test
-    void aBrokerIsANumber() {
+    void drainRequiresANumericBrokerId() {
         assertThat(errorOf("broker", "drain")).contains("BROKER");
         assertThat(errorOf("broker", "drain", "three")).contains("three");
     }
@@ -78,7 +78,7 @@ class MoveCommandsTest {
     }
 
     @Test
-    void whoseSettingsAreChangedIsSaid() {
+    void configChangesRequireExactlyOneScope() {
         assertThat(errorOf("broker", "config")).contains("describe, set or unset");
         assertThat(errorOf("broker", "config", "set", "a=1")).contains("--broker", "--all");
         assertThat(errorOf("broker", "config", "set", "--all", "--broker", "1", "a=1"))
@@ -89,45 +89,44 @@ class MoveCommandsTest {
     }
 
     @Test
-    void aConfigurationIsToldWithItsOrigins() {
+    void configDescribeShowsTheSourceOfEachSetting() {
         BrokerConfig config = new BrokerConfig(
                 2,
                 List.of(
                         new BrokerConfig.Setting("millrace.client.port", "9093", "FILE", "b.conf:3", false),
-                        new BrokerConfig.Setting("millrace.moves-per-broker", "5", "DEFAULT", "", true)),
+                        new BrokerConfig.Setting("millrace.max-message-size", "5", "DEFAULT", "", true)),
                 Map.of(OptionalInt.of(2), new TreeMap<>(Map.of("retention-time", "7 days"))));
         assertThat(ConfigCommands.Describe.settings(config).toString())
                 .isEqualTo(
                         """
-                        SETTING                    VALUE  ORIGIN   WHERE     CHANGE
+                        SETTING                    VALUE  ORIGIN   LOCATION  CHANGE
                         millrace.client.port       9093   FILE     b.conf:3  restart
-                        millrace.moves-per-broker  5      DEFAULT  -         live
+                        millrace.max-message-size  5      DEFAULT  -         live
                         """);
         assertThat(ConfigCommands.Describe.given(config, true))
-                .isEqualTo("nothing was set for all brokers while brokers run\n");
+                .isEqualTo("no cluster-wide dynamic overrides are set\n");
         assertThat(ConfigCommands.Describe.given(config, false))
                 .isEqualTo(
                         """
-                        WHOSE     SETTING         VALUE
+                        SCOPE     SETTING         VALUE
                         broker 2  retention-time  7 days
                         """);
     }
 
     @Test
-    void whoUnsetsWhatWasNotSetIsToldSo() {
-        List<String> names = List.of("retention-time", "moves-per-broker");
+    void configUnsetReportsWhetherAnythingChanged() {
+        List<String> names = List.of("retention-time", "reassignment.max-per-broker");
         assertThat(ConfigCommands.Unset.told(true, OptionalInt.of(2), names))
-                .isEqualTo("not set any more for broker 2: retention-time, moves-per-broker\n");
+                .isEqualTo("unset for broker 2: retention-time, reassignment.max-per-broker\n");
         assertThat(ConfigCommands.Unset.told(false, OptionalInt.empty(), names))
-                .isEqualTo("nothing to unset for all brokers: retention-time, moves-per-broker;"
-                        + " 'broker config describe' shows what is set\n");
+                .isEqualTo("nothing to unset for all brokers: retention-time, reassignment.max-per-broker;" + " list the overrides with 'millrace broker config describe'\n");
     }
 
     @Test
-    void whatIsInTheWayOfAMoveIsToldOnceAndNotOfEveryElection() {
+    void blockedReasonIsReportedOnceAndOnlyIfItPersists() {
         WaitingNotice notice = new WaitingNotice();
         assertThat(notice.look("no leader")).isEmpty();
-        assertThat(notice.look("")).as("only an election").isEmpty();
+        assertThat(notice.look("")).as("a brief election").isEmpty();
         assertThat(notice.look("no leader")).isEmpty();
         assertThat(notice.look("no leader")).contains("no leader");
         assertThat(notice.look("no leader")).as("told").isEmpty();
@@ -137,7 +136,7 @@ class MoveCommandsTest {
     }
 
     @Test
-    void whatIsUnderWayIsShownWithWhatItWaitsFor() {
+    void reassignmentTableShowsTheBlockedReason() {
         assertThat(ReassignCommand.table(List.of(
                         new PartitionReassignment(
                                 new TopicPartition("orders", 0),
@@ -152,15 +151,11 @@ class MoveCommandsTest {
                                 PartitionReassignment.Cause.DRAIN,
                                 "orders-1 has no leader"))))
                 .isEqualTo(
-                        """
-                        PARTITION  ON   TO   CAUSE      WAITS FOR
-                        orders-0   1,2  1,3  requested  -
-                        orders-1   2,1  3,1  drain      orders-1 has no leader
-                        """);
+                        "PARTITION  ON   TO   CAUSE      BLOCKED BY\n" + "orders-0   1,2  1,3  requested  -\n" + "orders-1   2,1  3,1  drain      orders-1 has no leader\n");
     }
 
     @Test
-    void brokersThatAreDrainedAreShownWithWhatIsLeftAndWhatIsInTheWay() {
+    void brokerListShowsDrainProgressAndBlockedReason() {
         List<BrokerListing> brokers = List.of(
                 listing(1, false, 7, ""), listing(2, true, 3, "orders-0 has no leader"), listing(3, true, 0, ""));
         assertThat(BrokerCommands.ListAll.table(brokers))
@@ -171,56 +166,55 @@ class MoveCommandsTest {
                         2       host:9092  up, draining: 3 left  -     3         0        0       votes
                         3       host:9092  up, drained           -     0         0        0       votes
                         """);
-        assertThat(BrokerCommands.waiting(brokers)).isEqualTo("the drain of broker 2 waits: orders-0 has no leader\n");
+        assertThat(BrokerCommands.waiting(brokers)).isEqualTo("the drain of broker 2 is blocked: orders-0 has no leader\n");
     }
 
     @Test
-    void whoWaitsForADrainHearsThatItWasEnded() {
+    void waitingForADrainFailsIfItIsCancelled() {
         assertThat(BrokerCommands.isDraining(listing(3, false, 6, ""), false))
-                .as("not known there yet")
+                .as("the responding broker does not know about the drain yet")
                 .isFalse();
         assertThat(BrokerCommands.isDraining(listing(3, true, 6, ""), false)).isTrue();
         assertThatThrownBy(() -> BrokerCommands.isDraining(listing(3, false, 6, ""), true))
                 .isInstanceOf(CliException.class)
                 .hasMessage(
-                        "broker 3 is not drained any more: somebody has ended that ('broker undrain'). It holds 6 replicas");
+                        "the drain of broker 3 was cancelled with 'millrace broker undrain'; it still hosts 6 replicas");
     }
 
     @Test
-    void whoWaitsForAMoveHearsThatThePartitionIsElsewhere() {
+    void waitingForAReassignmentFailsIfItEndsOnOtherBrokers() {
         TopicPartition moved = new TopicPartition("orders", 0);
         assertThat(ReassignCommand.problemWith(moved, List.of(3, 4), List.of(3, 4)))
                 .isEmpty();
         assertThat(ReassignCommand.problemWith(moved, List.of(3, 4), List.of(1, 3)))
-                .contains("orders-0 is on brokers 1,3, not on 3,4: this move was cancelled or replaced by another");
+                .contains("orders-0 is on brokers 1,3 instead of 3,4: the reassignment was cancelled or replaced");
     }
 
     @Test
-    void aDrainedBrokerThatTheMetadataNeedsIsNotCalledSafeToStop() {
+    void drainedVoterIsNotSafeToStopIfTheQuorumNeedsIt() {
         List<BrokerListing> all = List.of(voter(1, true), voter(2, true), voter(3, true));
         assertThat(BrokerCommands.whyNeeded(all, 3)).isEmpty();
         List<BrokerListing> oneAway = List.of(voter(1, false), voter(2, true), voter(3, true));
         assertThat(BrokerCommands.whyNeeded(oneAway, 3))
-                .contains("but do not stop it now, since of the 3 brokers that vote on the cluster's metadata only 1"
-                        + " would be left");
-        assertThat(BrokerCommands.whyNeeded(oneAway, 4)).as("does not vote").isEmpty();
+                .contains("do not stop it yet, because only 1 of the 3 metadata voters would remain");
+        assertThat(BrokerCommands.whyNeeded(oneAway, 4)).as("not a voter").isEmpty();
     }
 
-    private static BrokerListing listing(int id, boolean draining, int replicas, String waitsFor) {
-        return listing(id, true, draining, replicas, waitsFor);
+    private static BrokerListing listing(int id, boolean draining, int replicas, String blockedReason) {
+        return listing(id, true, draining, replicas, blockedReason);
     }
 
     private static BrokerListing voter(int id, boolean alive) {
         return listing(id, alive, false, 0, "");
     }
 
-    private static BrokerListing listing(int id, boolean alive, boolean draining, int replicas, String waitsFor) {
+    private static BrokerListing listing(int id, boolean alive, boolean draining, int replicas, String blockedReason) {
         return new BrokerListing(
-                id, new HostPort("host", 9092), alive, draining, Optional.empty(), replicas, 0, 0, true, waitsFor);
+                id, new HostPort("host", 9092), alive, draining, Optional.empty(), replicas, 0, 0, true, blockedReason);
     }
 
     @Test
-    void aPlanIsToldWithItsReasonsAndTheLoadOfEachBroker() {
+    void planShowsReasonsAndBrokerLoads() {
         MovePlan plan = new MovePlan(
                 List.of(new MovePlan.Move(
                         new TopicPartition("orders", 0), List.of(1, 2), List.of(1, 3), "broker 2 is drained")),

@@ -11,7 +11,7 @@ class RebalanceLeadersTest {
             List.of(new LeaderPlan.BrokerShare(1, 1.5, 1.0), new LeaderPlan.BrokerShare(2, 0, 0.996));
 
     @Test
-    void thePlanIsShownWithItsReasonsAndWhatItComesTo() {
+    void planShowsReasonsAndResultingLoads() {
         LeaderPlan plan =
                 new LeaderPlan(List.of(new LeaderPlan.Move("orders", 3, 1, 2, "broker 1 carries too much")), SHARES);
         assertThat(ClusterCommand.RebalanceLeaders.told(plan, true))
@@ -28,8 +28,8 @@ class RebalanceLeadersTest {
     }
 
     @Test
-    void nothingToDoIsSaidToo() {
+    void emptyPlanReportsThatLeadersAreBalanced() {
         assertThat(ClusterCommand.RebalanceLeaders.told(new LeaderPlan(List.of(), SHARES), false))
-                .startsWith("leaders are as even as they can be\n");
+                .startsWith("leaders are already balanced\n");
     }
 }

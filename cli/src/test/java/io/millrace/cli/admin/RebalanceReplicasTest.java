@@ -26,7 +26,7 @@ class RebalanceReplicasTest {
             new TopicPartition("orders", 3), List.of(1, 4), List.of(2, 4), "broker 1 carries 150 % of the mean"));
 
     @Test
-    void thePlanIsShownWithItsReasonsAndWhatItComesTo() {
+    void planShowsReasonsAndResultingLoads() {
         assertThat(ClusterCommand.RebalanceReplicas.told(planOf(ONE, true), true))
                 .isEqualTo(
                         """
@@ -39,16 +39,16 @@ class RebalanceReplicasTest {
                 2       1 -> 2    0        0.0 MiB -> 2.0 MiB  0.0 MiB -> 3.0 MiB  50 % -> 100 %
                 """);
         assertThat(ClusterCommand.RebalanceReplicas.told(planOf(List.of(), false), false))
-                .startsWith("replicas are as even as they can be\n");
+                .startsWith("replicas are already balanced\n");
     }
 
     @Test
-    void theStatusOffersItWhereItIsAdvised() {
+    void statusSuggestsARebalanceOnlyIfRecommended() {
         assertThat(ClusterStatus.offer(planOf(ONE, true)))
                 .contains("broker 1 carries 150 % of the mean", "millrace cluster rebalance-replicas", "--dry-run");
         assertThat(ClusterStatus.offer(planOf(ONE, false))).isEmpty();
         assertThat(ClusterStatus.offer(new ReplicaPlan(ONE, SHARES, true, true)))
-                .contains("are being evened out", "--stop")
+                .contains("rebalance is in progress", "--stop")
                 .doesNotContain("uneven");
     }
 }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 class LoadTest {
     private static final long MILLI = 1_000_000;
 
-    /** Goes on only where the load waits. */
+    /** A clock that advances only when the generator waits. */
     private static final class VirtualTime implements Load.Time {
         private long nanos = 17;
 
@@ -28,11 +28,11 @@ class LoadTest {
     private final VirtualTime time = new VirtualTime();
 
     @Test
-    void recordsThatWereDueDuringAStallCountTheStall() {
+    void latencyIncludesTheStallForRecordsScheduledDuringIt() {
         Load load = new Load(1_000, Duration.ZERO, Duration.ofSeconds(1), time);
         Load.Result result = load.run(target((number, acknowledgement) -> {
             if (number == 500) {
-                time.nanos += 100 * MILLI; // all that is due meanwhile is sent late
+                time.nanos += 100 * MILLI; // delays all records that are scheduled meanwhile
             }
             acknowledgement.completed(null);
         }));
@@ -44,7 +44,7 @@ class LoadTest {
     }
 
     @Test
-    void theWarmUpIsNotMeasured() {
+    void warmUpIsNotMeasured() {
         List<String> told = new ArrayList<>();
         long start = time.nanos;
         Load.Listener listener = new Load.Listener() {
@@ -72,7 +72,7 @@ class LoadTest {
     }
 
     @Test
-    void whatFailsIsCountedApart() {
+    void failuresAreCountedSeparately() {
         Load load = new Load(100, Duration.ZERO, Duration.ofSeconds(1), time);
         Load.Result result = load.run(target((number, acknowledgement) ->
                 acknowledgement.completed(number % 4 == 0 ? new IllegalStateException("no " + number) : null)));
@@ -82,7 +82,7 @@ class LoadTest {
     }
 
     @Test
-    void withoutARateOneRecordFollowsTheOther() {
+    void withoutARateRecordsAreSentBackToBack() {
         Load load = new Load(0, Duration.ZERO, Duration.ofSeconds(1), time);
         Load.Result result = load.run(target((number, acknowledgement) -> {
             time.nanos += 10 * MILLI;

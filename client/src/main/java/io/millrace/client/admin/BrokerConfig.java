@@ -7,25 +7,36 @@ import java.util.NavigableMap;
 import java.util.OptionalInt;
 
 /**
- * How a broker is configured.
+ * The configuration of a broker.
  *
- * @param broker whose settings these are
- * @param settings as they hold now, by key
- * @param given what was given while brokers run, as that one knows it: to one broker, or under empty to all that have none of their own
+ * @param brokerId the id of the broker
+ * @param settings the effective settings, ordered by key
+ * @param overrides the dynamic overrides known to this broker, by broker id; the empty key holds the cluster-wide
+ *     overrides, which apply to brokers without their own
  */
 public record BrokerConfig(int broker, List<Setting> settings, Map<OptionalInt, NavigableMap<String, String>> given) {
-    /** Takes copies. */
+    /**
+     * Creates a configuration from copies of the given collections.
+     *
+     * @param brokerId the id of the broker
+     * @param settings the effective settings, ordered by key
+     * @param overrides the dynamic overrides known to this broker, by broker id
+     */
     public BrokerConfig {
         settings = List.copyOf(settings);
         given = new LinkedHashMap<>(given);
     }
 
     /**
-     * One setting.
+     * One effective setting. Immutable.
      *
-     * @param origin who said so: DEFAULT, FILE, ENVIRONMENT, COMMAND_LINE, DYNAMIC or DERIVED, from other settings
-     * @param where more exactly: file and line, variable, key, whose; empty for defaults
-     * @param live whether it can be changed while the broker runs
+     * @param key the name of the setting
+     * @param value the effective value
+     * @param source where the value comes from; one of DEFAULT, FILE, ENVIRONMENT, COMMAND_LINE, DYNAMIC or DERIVED
+     *     (computed from other settings)
+     * @param location the exact source, such as the file and line, the environment variable or the scope of an
+     *     override; empty for a default
+     * @param dynamic whether the setting can be changed while the broker is running
      */
-    public record Setting(String key, String value, String origin, String where, boolean live) {}
+    public record Setting(String key, String value, String origin, String location, boolean live) {}
 }

@@ -5,16 +5,20 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /**
- * How one broker stands, as it says itself.
+ * The health of one broker, as reported by that broker. Immutable.
  *
- * @param status the worst of its problems
- * @param problems the worst first
- * @param leaders partitions that it leads
- * @param replicas that it should have
- * @param underReplicated of the partitions that it leads, and of those without leader that it speaks for: the brokers' numbers add up
- * @param lagEntriesMax log entries that the follower furthest behind lacks, of all partitions that it leads
- * @param diskFreeBytes if it has looked
- * @param diskReserveBytes what it keeps free
+ * @param brokerId the id of the broker
+ * @param version the Millrace version that the broker runs
+ * @param status the severity of its worst problem
+ * @param problems its problems, most severe first
+ * @param leaders the number of partitions that it leads
+ * @param replicas the number of replicas assigned to it
+ * @param underReplicated the number of under-replicated partitions that it reports; these are partitions that it leads
+ *     and leaderless partitions that it is responsible for reporting, so the counts of all brokers add up to the
+ *     cluster's total
+ * @param lagEntriesMax the largest follower lag among the partitions that it leads, in log entries
+ * @param diskFreeBytes the free disk space in bytes; empty if it has not been measured yet
+ * @param diskReserveBytes the disk space that the broker keeps free, in bytes
  */
 public record BrokerHealth(
         int brokerId,
@@ -27,42 +31,67 @@ public record BrokerHealth(
         long lagEntriesMax,
         OptionalLong diskFreeBytes,
         long diskReserveBytes) {
-    /** Takes a copy. */
+    /**
+     * Creates a health report with a copy of the list of problems.
+     *
+     * @param brokerId the id of the broker
+     * @param version the Millrace version that the broker runs
+     * @param status the severity of its worst problem
+     * @param problems its problems, most severe first
+     * @param leaders the number of partitions that it leads
+     * @param replicas the number of replicas assigned to it
+     * @param underReplicated the number of under-replicated partitions that it reports
+     * @param lagEntriesMax the largest follower lag among the partitions that it leads, in log entries
+     * @param diskFreeBytes the free disk space in bytes
+     * @param diskReserveBytes the disk space that the broker keeps free, in bytes
+     */
     public BrokerHealth {
         problems = List.copyOf(problems);
     }
 
-    /** How bad a problem is, or the worst of several. */
+    /** The severity of a problem, or the highest severity of several problems. */
     public enum Status {
-        /** There is none. */
+        /** There are no problems. */
         OK,
-        /** Everything is served; less can go wrong than usual. */
+        /** All requests are served, but fault tolerance is reduced. */
         WARNING,
-        /** Something is not served, or will not be without somebody who does something about it. */
+        /** Some requests are not served, or will not be unless an operator intervenes. */
         CRITICAL
     }
 
     /**
-     * All that have the same problem.
+     * One kind of problem and the resources that it affects. Immutable.
      *
-     * @param name such as {@code UNDER_REPLICATED}; later releases may have more of them
-     * @param count of all that are affected
-     * @param since when that broker saw the first of them, by its clock
-     * @param affected the first of them
+     * @param name the kind of problem, such as {@code UNDER_REPLICATED}; later releases may add more
+     * @param severity how serious the problem is
+     * @param count the total number of affected resources
+     * @param since when the broker first observed the problem, by the broker's clock
+     * @param remedy human-readable advice on how to fix the problem
+     * @param affected the first few affected resources
      */
     public record Problem(
-            String name, Status severity, int count, Instant since, String whatToDo, List<Affected> affected) {
-        /** Takes a copy. */
+            String name, Status severity, int count, Instant since, String remedy, List<Affected> affected) {
+        /**
+         * Creates a problem with a copy of the list of affected resources.
+         *
+         * @param name the kind of problem, such as {@code UNDER_REPLICATED}
+         * @param severity how serious the problem is
+         * @param count the total number of affected resources
+         * @param since when the broker first observed the problem, by the broker's clock
+         * @param remedy human-readable advice on how to fix the problem
+         * @param affected the first few affected resources
+         */
         public Problem {
             affected = List.copyOf(affected);
         }
     }
 
     /**
-     * One that has a problem.
+     * A resource that is affected by a problem. Immutable.
      *
-     * @param subject a partition, a replica, a broker
-     * @param since when that broker first saw it, by its clock; it may be older
+     * @param subject the affected partition, replica or broker
+     * @param detail a human-readable description of its condition
+     * @param since when the broker first observed the problem, by the broker's clock; the problem itself may be older
      */
     public record Affected(String subject, String detail, Instant since) {}
 }

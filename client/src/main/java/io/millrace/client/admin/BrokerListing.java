@@ -4,17 +4,18 @@ import io.millrace.client.common.HostPort;
 import java.util.Optional;
 
 /**
- * A broker and what it holds, as the broker that was asked knows it.
+ * A broker and its replica counts, as seen by the responding broker. Immutable.
  *
- * @param client where it serves clients
- * @param alive whether the broker that was asked can reach it
- * @param draining whether its replicas are moved to others
- * @param rack what fails together with it, if its operator said so
- * @param replicas that it holds, or is to hold
- * @param leaders partitions that it leads
- * @param moving partitions that are under way to it or off it
- * @param votesOnMetadata whether it votes on the cluster's metadata, so that it cannot be unregistered
- * @param waitsFor why it does not get empty at the moment although it is drained, for people; empty if nothing is known to be in the way
+ * @param id the id of the broker
+ * @param address the address of its client listener
+ * @param alive whether the responding broker can reach it
+ * @param draining whether its replicas are being reassigned to other brokers
+ * @param rack its rack (failure domain); empty if none is configured
+ * @param replicas the number of replicas that it hosts or is about to host
+ * @param leaders the number of partitions that it leads
+ * @param reassigning the number of partitions that are being reassigned to it or away from it
+ * @param metadataVoter whether it is a voter in the metadata quorum; a voter cannot be unregistered
+ * @param blockedReason a human-readable reason why its drain is not progressing; empty if no obstacle is known
  */
 public record BrokerListing(
         int id,
@@ -26,5 +27,5 @@ public record BrokerListing(
         int leaders,
         int moving,
         boolean votesOnMetadata,
-        String waitsFor) {
+        String blockedReason) {
 }

@@ -5,24 +5,31 @@ import java.util.List;
 import java.util.OptionalInt;
 
 /**
- * The cluster, as the broker that was asked sees it.
+ * The cluster, as seen by the responding broker. Immutable.
  *
- * @param clusterId unique
- * @param controllerId the broker that runs the controller, if one is known
- * @param brokers all that belong to it, also those that are down
+ * @param clusterId the unique id of the cluster
+ * @param controllerId the id of the broker that runs the controller; empty if unknown
+ * @param brokers all registered brokers, including those that are down
  */
 public record ClusterDescription(String clusterId, OptionalInt controllerId, List<BrokerDescription> brokers) {
-    /** Takes a copy. */
+    /**
+     * Creates a description with a copy of the list of brokers.
+     *
+     * @param clusterId the unique id of the cluster
+     * @param controllerId the id of the broker that runs the controller
+     * @param brokers all registered brokers, including those that are down
+     */
     public ClusterDescription {
         brokers = List.copyOf(brokers);
     }
 
     /**
-     * A broker.
+     * A registered broker. Immutable.
      *
-     * @param client where it serves clients
-     * @param http where it serves HTTP management, as {@code host:port}
-     * @param alive whether the broker that was asked can reach it
+     * @param id the id of the broker
+     * @param address the address of its client listener
+     * @param httpAddress the address of its HTTP management API, as {@code host:port}
+     * @param alive whether the responding broker can reach it
      */
     public record BrokerDescription(int id, HostPort client, String http, boolean alive) {}
 }

@@ -6,11 +6,14 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * A consumer group: who is in it, and how far it has read.
+ * A consumer group with its members and offsets.
  *
+ * @param groupId the id of the group
  * @param state EMPTY, REBALANCING or STABLE
- * @param epoch grows with each change of members or assignment
- * @param assignor the one in use
+ * @param epoch the group epoch, which increases with every change of membership or assignment
+ * @param assignor the name of the assignor in use
+ * @param members the current members
+ * @param partitions the partitions that the group reads or has committed offsets for
  */
 public record GroupDescription(
         String group,
@@ -22,13 +25,14 @@ public record GroupDescription(
     
 
     /**
-     * One member.
+     * A member of a consumer group.
      *
-     * @param instanceId empty unless it is a static member
-     * @param rack empty if it named none
-     * @param assignment what it may act on
-     * @param revoking what it is to let go of
-     * @param away it left and is expected back
+     * @param memberId the id of the member
+     * @param instanceId the instance id of a static member; empty for a dynamic member
+     * @param rack the member's rack; empty if it has none
+     * @param assignment the partitions that the member may consume
+     * @param revoking the partitions that the member must release
+     * @param disconnected whether this is a static member that has left and is expected to rejoin
      */
     public record MemberDescription(
             String memberId,
@@ -39,13 +43,15 @@ public record GroupDescription(
             boolean away) {}
 
     /**
-     * A partition that the group reads or has read.
+     * A group's progress in a partition that it reads or has read. Immutable.
      *
-     * @param memberId empty: nobody's just now
-     * @param committed offset of the next record to read; empty: nothing committed
-     * @param metadata committed with it
-     * @param latest the offset that the next record will get; empty if the partition's leader did not answer
-     * @param lag records left to read
+     * @param partition the topic and partition
+     * @param memberId the member that owns the partition; empty if it is unassigned
+     * @param committedOffset the offset of the next record to read; empty if none is committed
+     * @param metadata the metadata that was committed with the offset
+     * @param endOffset the offset that the next written record will get; empty if the partition's leader did not
+     *     respond
+     * @param lag the number of records left to read; empty if unknown
      */
     public record PartitionOfGroup(
             TopicPartition partition,

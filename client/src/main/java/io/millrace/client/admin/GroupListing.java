@@ -1,8 +1,10 @@
 package io.millrace.client.admin;
 
 /**
- * A consumer group in a list.
+ * A summary of a consumer group, as returned by {@link Admin#listGroups}. Immutable.
  *
+ * @param groupId the id of the group
  * @param state EMPTY, REBALANCING or STABLE
+ * @param members the number of members
  */
 public record GroupListing(String group, String state, int members) {}

@@ -3,10 +3,10 @@ package io.millrace.client.admin;
 import java.util.List;
 
 /**
- * Which leaders are moved to make brokers carry about the same.
+ * The leadership transfers that even out the load on the brokers. Immutable.
  *
- * @param moves none: they are as even as they can be
- * @param brokers those that hold replicas
+ * @param transfers the leadership transfers; empty if the leaders are already balanced
+ * @param brokers the load of each broker that hosts replicas
  */
 public record LeaderPlan(List<Move> moves, List<BrokerShare> brokers) {
     public LeaderPlan {
@@ -15,17 +15,22 @@ public record LeaderPlan(List<Move> moves, List<BrokerShare> brokers) {
     }
 
     /**
-     * @param from the broker that leads
-     * @param to the broker that shall lead
-     * @param reason for people
+     * One leadership transfer. Immutable.
+     *
+     * @param topic the name of the topic
+     * @param partition the partition number
+     * @param from the id of the current leader
+     * @param to the id of the new leader
+     * @param reason a human-readable reason for the transfer
      */
     public record Move(String topic, int partition, int from, int to, String reason) {}
 
     /**
-     * What a broker carries by leading, the mean of all brokers being 1.
+     * A broker's leader load, relative to the mean of all brokers, which is 1. Immutable.
      *
-     * @param before as the brokers have reported it some seconds ago
-     * @param after all moves
+     * @param brokerId the id of the broker
+     * @param before the load as reported by the brokers a few seconds ago
+     * @param after the expected load after all transfers
      */
     public record BrokerShare(int broker, double before, double after) {}
 }

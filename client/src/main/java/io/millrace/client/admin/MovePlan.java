@@ -4,14 +4,21 @@ import io.millrace.protocol.TopicPartition;
 import java.util.List;
 
 /**
- * Partitions that are to be on other brokers, or would be.
+ * The partition reassignments that an operation started, or would start in a dry run. Immutable.
  *
- * @param brokers all that are registered
- * @param warnings human-readable warnings, for example about partitions that get two replicas, which tolerate no
+ * @param reassignments the reassignments
+ * @param brokers the load of every registered broker before and after the reassignments
+ * @param warnings human-readable warnings; for example, about partitions that get two replicas, which tolerate no
  *     failure
  */
 public record MovePlan(List<Move> moves, List<ReplicaPlan.BrokerShare> brokers, List<String> warnings) {
-    /** Takes copies. */
+    /**
+     * Creates a plan from copies of the given lists.
+     *
+     * @param reassignments the reassignments
+     * @param brokers the load of every registered broker before and after the reassignments
+     * @param warnings human-readable warnings
+     */
     public MovePlan {
         moves = List.copyOf(moves);
         brokers = List.copyOf(brokers);
@@ -19,14 +26,22 @@ public record MovePlan(List<Move> moves, List<ReplicaPlan.BrokerShare> brokers, 
     }
 
     /**
-     * One of them.
+     * The planned reassignment of one partition. Immutable.
      *
-     * @param from the brokers that hold it, or were to
-     * @param to those that shall, the preferred leader first
-     * @param reason for people
+     * @param partition the topic and partition
+     * @param from the ids of the brokers that host the partition, or the target of an earlier reassignment
+     * @param to the ids of the target brokers, with the preferred leader first
+     * @param reason a human-readable reason for the reassignment
      */
     public record Move(TopicPartition partition, List<Integer> from, List<Integer> to, String reason) {
-        /** Takes copies. */
+        /**
+         * Creates a reassignment from copies of the given lists.
+         *
+         * @param partition the topic and partition
+         * @param from the ids of the brokers that host the partition, or the target of an earlier reassignment
+         * @param to the ids of the target brokers, with the preferred leader first
+         * @param reason a human-readable reason for the reassignment
+         */
         public Move {
             from = List.copyOf(from);
             to = List.copyOf(to);

@@ -4,12 +4,15 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A topic that shall be created.
+ * A topic to be created with {@link Admin#createTopic(NewTopic)}. Immutable.
  *
- * @param partitions how many; 0: as many as the assignment has
- * @param replicationFactor on how many brokers each record is kept; 0: {@link Admin#REPLICATION_FACTOR_DEFAULT}, or as the assignment has it
- * @param assignment ids of the brokers that shall hold each partition, in order, the preferred leader first; none: the cluster chooses
- * @param settings by name, as {@code CreateTopicRequest} in {@code admin.proto} lists them, such as {@code flush.policy}
+ * @param name the name of the topic
+ * @param partitions the number of partitions; 0 takes it from the assignment
+ * @param replicationFactor the number of replicas per partition; {@link Admin#REPLICATION_FACTOR_DEFAULT} (0) takes it
+ *     from the assignment or uses the cluster's default
+ * @param assignment the broker ids for each partition, with the preferred leader first; if empty, the cluster chooses
+ * @param configs the topic configuration by name, such as {@code flush.policy}; {@code CreateTopicRequest} in
+ *     {@code admin.proto} lists the names
  */
 public record NewTopic(
         String name,
@@ -17,23 +20,47 @@ public record NewTopic(
         int replicationFactor,
         List<List<Integer>> assignment,
         Map<String, String> settings) {
-    /** Takes copies. */
+    /**
+     * Creates a topic specification from copies of the given collections.
+     *
+     * @param name the name of the topic
+     * @param partitions the number of partitions
+     * @param replicationFactor the number of replicas per partition
+     * @param assignment the broker ids for each partition, with the preferred leader first
+     * @param configs the topic configuration by name, such as {@code flush.policy}
+     */
     public NewTopic {
         assignment = assignment.stream().map(List::copyOf).toList();
         settings = Map.copyOf(settings);
     }
 
-    /** One whose brokers the cluster chooses, with no settings of its own. */
+    /**
+     * Creates a specification with automatic replica placement and the default configuration.
+     *
+     * @param name the name of the topic
+     * @param partitions the number of partitions
+     * @param replicationFactor the number of replicas per partition, or {@link Admin#REPLICATION_FACTOR_DEFAULT}
+     */
     public NewTopic(String name, int partitions, int replicationFactor) {
         this(name, partitions, replicationFactor, List.of(), Map.of());
     }
 
-    /** One whose partitions are held by these brokers, with no settings of its own. */
+    /**
+     * Creates a specification with a manual replica assignment and the default configuration.
+     *
+     * @param name the name of the topic
+     * @param assignment the broker ids for each partition, with the preferred leader first
+     */
     public NewTopic(String name, List<List<Integer>> assignment) {
         this(name, 0, 0, assignment, Map.of());
     }
 
-    /** The same with these settings. */
+    /**
+     * Returns a copy with a different value of {@link #configs}.
+     *
+     * @param newConfigs the topic configuration by name, which replaces the current one
+     * @return the modified copy
+     */
     public NewTopic withSettings(Map<String, String> others) {
         return new NewTopic(name, partitions, replicationFactor, assignment, others);
     }

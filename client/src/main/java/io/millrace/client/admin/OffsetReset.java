@@ -5,24 +5,34 @@ import java.time.Instant;
 import java.util.OptionalLong;
 
 /**
- * What became, or would become, of a group's offset.
+ * The result of resetting a group's offset in one partition, or the expected result in a dry run. Immutable.
  *
- * @param before empty: nothing was committed
+ * @param partition the topic and partition
+ * @param before the previously committed offset; empty if there was none
+ * @param after the new committed offset
  */
 public record OffsetReset(TopicPartition partition, OptionalLong before, long after) {
-    /** Where to. */
+    /** The position to which offsets are reset. */
     public sealed interface Target {
         enum End implements Target {
-            /** The first record that can be read. */
+            /** The first readable offset. */
             EARLIEST,
-            /** The end. */
+            /** The end of the partition. */
             LATEST
         }
 
-        /** This offset, or the nearest that can be read. */
+        /**
+         * A specific offset, clamped to the readable range.
+         *
+         * @param offset the target offset
+         */
         record Offset(long offset) implements Target {}
 
-        /** The first record that is not older; the end if there is none. */
+        /**
+         * The first record with a timestamp at or after the given time, or the end of the partition if there is none.
+         *
+         * @param time the target time
+         */
         record Time(Instant time) implements Target {}
     }
 }

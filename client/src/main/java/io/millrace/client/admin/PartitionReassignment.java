@@ -4,33 +4,43 @@ import io.millrace.protocol.TopicPartition;
 import java.util.List;
 
 /**
- * A partition that is under way to other brokers.
+ * A partition reassignment in progress. Immutable.
  *
- * @param replicas the brokers that hold it now
- * @param target those that shall, the preferred leader first
- * @param waitsFor why it does not move at the moment, for people; empty if nothing is known to be in its way
+ * @param partition the topic and partition
+ * @param replicas the ids of the brokers that currently host the partition
+ * @param targetReplicas the ids of the target brokers, with the preferred leader first
+ * @param cause what started the reassignment
+ * @param blockedReason a human-readable reason why the reassignment is not progressing; empty if no obstacle is known
  */
 public record PartitionReassignment(
-        TopicPartition partition, List<Integer> replicas, List<Integer> target, Cause cause, String waitsFor) {
-    /** Takes copies. */
+        TopicPartition partition, List<Integer> replicas, List<Integer> target, Cause cause, String blockedReason) {
+    /**
+     * Creates a reassignment from copies of the given lists.
+     *
+     * @param partition the topic and partition
+     * @param replicas the ids of the brokers that currently host the partition
+     * @param targetReplicas the ids of the target brokers, with the preferred leader first
+     * @param cause what started the reassignment
+     * @param blockedReason a human-readable reason why the reassignment is not progressing
+     */
     public PartitionReassignment {
         replicas = List.copyOf(replicas);
         target = List.copyOf(target);
     }
 
-    /** Why it is. */
+    /** What started a reassignment. */
     public enum Cause {
-        /** Somebody asked for it. */
+        /** An operator requested it. */
         REQUESTED,
-        /** One of its brokers is drained. */
+        /** One of the partition's brokers is being drained. */
         DRAIN,
-        /** One of its brokers has been away for too long. */
-        LOSS,
-        /** Brokers carried unequal shares. */
+        /** One of the partition's brokers has been down for too long. */
+        BROKER_LOST,
+        /** The load on the brokers was uneven. */
         BALANCE,
         /** An internal topic had fewer than three replicas, and the cluster has grown. */
-        GROWTH,
-        /** Something that this client does not know. */
+        CLUSTER_GROWTH,
+        /** A cause that this client does not know. */
         OTHER
     }
 }

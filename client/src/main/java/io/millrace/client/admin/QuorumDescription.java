@@ -4,13 +4,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The brokers that vote on the cluster's metadata. Immutable.
+ * The metadata quorum, which consists of the brokers that vote on the cluster's metadata. Immutable.
  *
- * @param quorumSize the number of voters that the controller promotes brokers up to ({@code cluster.quorum-size})
- * @param members in the order of broker ids. Brokers that are not listed hold a copy of the metadata and may be promoted
+ * @param quorumSize the target number of voters ({@code cluster.quorum-size}); the controller promotes brokers until it
+ *     is reached
+ * @param members the brokers with a role in the quorum, ordered by id. Brokers that are not listed hold a copy of the
+ *     metadata and may be promoted
  */
 public record QuorumDescription(int quorumSize, List<Member> members) {
-    /** The part that a broker has in the quorum. */
+    /** A broker's role in the quorum. */
     public enum Role {
         /** A voter. */
         VOTER,
@@ -27,18 +29,30 @@ public record QuorumDescription(int quorumSize, List<Member> members) {
     }
 
     /**
-     * A broker with a role in the quorum.
+     * A broker with a role in the quorum. Immutable.
      *
+     * @param brokerId the id of the broker
+     * @param role its role
      * @param alive whether the responding broker can reach it
      */
     public record Member(int brokerId, Role role, boolean alive) {}
 
-    /** Copies the list. */
+    /**
+     * Creates a description with a copy of the list of members.
+     *
+     * @param quorumSize the target number of voters ({@code cluster.quorum-size})
+     * @param members the brokers with a role in the quorum, ordered by id
+     */
     public QuorumDescription {
         members = List.copyOf(members);
     }
 
-    /** The role of a broker; empty if it has none. */
+    /**
+     * Returns a broker's role in the quorum.
+     *
+     * @param brokerId the id of the broker
+     * @return the role, or empty if the broker has none
+     */
     public Optional<Role> roleOf(int brokerId) {
         return members.stream()
                 .filter(member -> member.brokerId() == brokerId)

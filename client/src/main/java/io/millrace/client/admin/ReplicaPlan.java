@@ -3,33 +3,45 @@ package io.millrace.client.admin;
 import java.util.List;
 
 /**
- * Which replicas are moved to make brokers carry about the same for their capacity.
+ * The replica reassignments that even out the load on the brokers, relative to their capacity. Immutable.
  *
- * @param moves the first 1,000; none: brokers are as even as they can be
- * @param brokers those that may have replicas
- * @param advised whether brokers differ so much that it is worth doing
- * @param underWay whether it is being done, until there is nothing left to do or it is stopped
+ * @param reassignments the first 1,000 reassignments; empty if the replicas are already balanced
+ * @param brokers the load of each broker that is eligible to host replicas
+ * @param recommended whether the imbalance is large enough to justify a rebalance
+ * @param inProgress whether a rebalance is running; it continues until the replicas are balanced or it is stopped
  */
 public record ReplicaPlan(List<MovePlan.Move> moves, List<BrokerShare> brokers, boolean advised, boolean underWay) {
-    /** Takes copies. */
+    /**
+     * Creates a plan from copies of the given lists.
+     *
+     * @param reassignments the first 1,000 reassignments
+     * @param brokers the load of each broker that is eligible to host replicas
+     * @param recommended whether the imbalance is large enough to justify a rebalance
+     * @param inProgress whether a rebalance is running
+     */
     public ReplicaPlan {
         moves = List.copyOf(moves);
         brokers = List.copyOf(brokers);
     }
 
     /**
-     * What a broker has when all that is under way is done.
+     * A broker's load before and after a plan. Immutable.
      *
-     * @param after all moves
+     * @param brokerId the id of the broker
+     * @param before the load once the reassignments already in progress have finished
+     * @param after the load after all reassignments of the plan
      */
     public record BrokerShare(int broker, Held before, Held after) {
     }
 
     /**
-     * @param preferredLeaders partitions that it should lead
-     * @param bytesInPerSecond that are written to its replicas, as leaders reported it some seconds ago
-     * @param sizeBytes of its replicas, likewise
-     * @param carried all of it put together, for the broker's capacity, the mean of all brokers being 1
+     * The load on one broker. Immutable.
+     *
+     * @param replicas the number of replicas that it hosts
+     * @param preferredLeaders the number of partitions for which it is the preferred leader
+     * @param bytesInPerSecond the write rate of its replicas, as reported by their leaders a few seconds ago
+     * @param sizeBytes the total size of its replicas, as reported by their leaders a few seconds ago
+     * @param relativeLoad the combined load relative to the broker's capacity; the mean of all brokers is 1
      */
     public record Held(int replicas, int preferredLeaders, long bytesInPerSecond, long sizeBytes, double carried) {
     }

@@ -4,23 +4,42 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a topic shall be from now on; all else stays as it is.
+ * A change to an existing topic, for {@link Admin#alterTopic(TopicChange, java.time.Duration)}. Anything that it does
+ * not mention stays unchanged. Immutable.
  *
- * @param settings to be as given here, by name, as {@code CreateTopicRequest} in {@code admin.proto} lists them
- * @param reset names of settings that are to be the default again
- * @param partitions how many there shall be; 0: as many as there are
- * @param assignment ids of the brokers that shall hold each partition that is added, in order, the preferred leader first; none: the cluster chooses
+ * @param name the name of the topic
+ * @param configs the configuration entries to set, by name; {@code CreateTopicRequest} in {@code admin.proto} lists the
+ *     names
+ * @param resetConfigs the names of the configuration entries to reset to their defaults
+ * @param partitions the new total number of partitions; 0 keeps the current number
+ * @param assignment the broker ids for each added partition, with the preferred leader first; if empty, the cluster
+ *     chooses
  */
 public record TopicChange(
         String name, Map<String, String> settings, List<String> reset, int partitions, List<List<Integer>> assignment) {
-    /** Takes copies. */
+    /**
+     * Creates a change from copies of the given collections.
+     *
+     * @param name the name of the topic
+     * @param configs the configuration entries to set, by name
+     * @param resetConfigs the names of the configuration entries to reset to their defaults
+     * @param partitions the new total number of partitions
+     * @param assignment the broker ids for each added partition, with the preferred leader first
+     */
     public TopicChange {
         settings = Map.copyOf(settings);
         reset = List.copyOf(reset);
         assignment = assignment.stream().map(List::copyOf).toList();
     }
 
-    /** Other settings, or more partitions whose brokers the cluster chooses, or both. */
+    /**
+     * Creates a change with automatic replica placement for any added partitions.
+     *
+     * @param name the name of the topic
+     * @param configs the configuration entries to set, by name
+     * @param resetConfigs the names of the configuration entries to reset to their defaults
+     * @param partitions the new total number of partitions; 0 keeps the current number
+     */
     public TopicChange(String name, Map<String, String> settings, List<String> reset, int partitions) {
         this(name, settings, reset, partitions, List.of());
     }

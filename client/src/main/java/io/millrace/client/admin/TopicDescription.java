@@ -9,17 +9,17 @@ import java.util.TreeMap;
 import java.util.UUID;
 
 /**
- * A topic and its partitions.
+ * A topic and its partitions. Immutable.
  *
- * @param name unique now
+ * @param name the name of the topic, which is unique among existing topics
  * @param id a compact key that is never reused within the cluster
- * @param uuid the topic's identity: random, so a topic that is deleted and created again, here or in any other
- *     cluster, has another
+ * @param uuid the topic's random identity; a topic that is deleted and created again, in this or any other cluster,
+ *     gets a different one
  * @param replicationFactor the smallest number of replicas that any partition has now; partitions can differ after a
  *     reassignment
- * @param settings all that apply, by name, those that were not set as well
- * @param partitions in order
- * @param warnings human-readable warnings, for example about partitions with two replicas, which tolerate no failure
+ * @param configs the effective configuration by name, including defaults
+ * @param partitions the partitions, ordered by number
+ * @param warnings human-readable warnings; for example, about partitions with two replicas, which tolerate no failure
  */
 public record TopicDescription(
         String name,
@@ -29,7 +29,17 @@ public record TopicDescription(
         SortedMap<String, String> settings,
         List<PartitionDescription> partitions,
         List<String> warnings) {
-    /** Takes copies. */
+    /**
+     * Creates a description from copies of the given collections.
+     *
+     * @param name the name of the topic, which is unique among existing topics
+     * @param id a compact key that is never reused within the cluster
+     * @param uuid the topic's random identity
+     * @param replicationFactor the smallest number of replicas that any partition has now
+     * @param configs the effective configuration by name, including defaults
+     * @param partitions the partitions, ordered by number
+     * @param warnings human-readable warnings
+     */
     public TopicDescription {
         settings = Collections.unmodifiableSortedMap(new TreeMap<>(settings));
         partitions = List.copyOf(partitions);
@@ -37,15 +47,17 @@ public record TopicDescription(
     }
 
     /**
-     * One partition. What only its leader knows is there if the topic was described, and the leader answered.
+     * One partition of a topic. The offsets, the size and the in-sync replicas come from the leader. They are present
+     * only in the result of {@link Admin#describeTopic}, and only if the leader responded. Immutable.
      *
-     * @param replicas ids of the brokers that keep it; the first is the preferred leader
-     * @param leader id of the broker that leads it, if there is one now
+     * @param partition the partition number
+     * @param replicas the ids of the brokers that host the partition, with the preferred leader first
+     * @param leader the id of the current leader; empty if there is none
      * @param leaderTerm the Raft term of that leader
-     * @param logStartOffset the first offset that can be read
+     * @param logStartOffset the first readable offset
      * @param highWatermark the offset after the last committed record
-     * @param sizeBytes on the leader's disk
-     * @param inSyncReplicas ids of the brokers that have everything that is committed
+     * @param sizeBytes the size on the leader's disk, in bytes
+     * @param inSyncReplicas the ids of the brokers that have all committed records
      */
     public record PartitionDescription(
             int partition,
@@ -56,7 +68,18 @@ public record TopicDescription(
             OptionalLong highWatermark,
             OptionalLong sizeBytes,
             List<Integer> inSyncReplicas) {
-        /** Takes copies. */
+        /**
+         * Creates a description from copies of the given lists.
+         *
+         * @param partition the partition number
+         * @param replicas the ids of the brokers that host the partition, with the preferred leader first
+         * @param leader the id of the current leader
+         * @param leaderTerm the Raft term of that leader
+         * @param logStartOffset the first readable offset
+         * @param highWatermark the offset after the last committed record
+         * @param sizeBytes the size on the leader's disk, in bytes
+         * @param inSyncReplicas the ids of the brokers that have all committed records
+         */
         public PartitionDescription {
             replicas = List.copyOf(replicas);
             inSyncReplicas = List.copyOf(inSyncReplicas);

@@ -1,8 +1,9 @@
 package io.millrace.client.common;
 
 /**
- * Why a call failed, for programs. Most come from a broker and are documented, with their metadata, at
- * {@code millrace.v1.ErrorReason}; those at the end are the client's own.
+ * The machine-readable cause of a {@link MillraceException}. Most codes come from the broker;
+ * {@code millrace.v1.ErrorReason} documents them and their metadata. The codes from {@link #CONNECTION_FAILED} on are
+ * raised by the client.
  */
 public enum FailureReason {
     UNKNOWN_TOPIC(Effect.REFUSED),
@@ -25,7 +26,7 @@ public enum FailureReason {
     LEADER_NOT_TRANSFERRED(Effect.REFUSED),
     REASSIGNMENT_REFUSED(Effect.REFUSED),
     VOTER_CHANGE_REFUSED(Effect.REFUSED),
-    /** The address leads to another cluster. The client tries the other brokers of its own cluster. */
+    /** The address belongs to a broker of another cluster. The client tries the other brokers of its own cluster. */
     INCONSISTENT_CLUSTER_ID(Effect.NOT_APPLIED),
     NO_LEADER(Effect.NOT_APPLIED),
     OUTCOME_UNKNOWN(Effect.UNKNOWN),
@@ -35,8 +36,8 @@ public enum FailureReason {
     DISK_FULL(Effect.NOT_APPLIED),
     NOT_ENOUGH_REPLICAS(Effect.NOT_APPLIED),
     REPLICA_FAILED(Effect.FAULT),
-    DEADLINE_PASSED(Effect.NOT_APPLIED),
-    INTERNAL_FAULT(Effect.FAULT),
+    REQUEST_TIMED_OUT(Effect.NOT_APPLIED),
+    INTERNAL_ERROR(Effect.FAULT),
     UNKNOWN_GROUP(Effect.REFUSED),
     UNKNOWN_MEMBER(Effect.REFUSED),
     FENCED_MEMBER_EPOCH(Effect.REFUSED),
@@ -48,34 +49,39 @@ public enum FailureReason {
     GROUP_FULL(Effect.REFUSED),
     TOO_MANY_GROUPS(Effect.REFUSED),
 
-    /** No connection could be made: the request was not sent. Metadata: address. */
+    /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
     CONNECTION_FAILED(Effect.NOT_APPLIED),
-    /** The connection broke after the request was sent and before the answer came. Metadata: address. */
+    /** The connection broke after the request was sent and before the response arrived. Metadata: {@code address}. */
     CONNECTION_LOST(Effect.UNKNOWN),
-    /** No answer came in time to a request that was sent. Metadata: address. */
-    NO_ANSWER(Effect.UNKNOWN),
-    /** The answer makes no sense: another protocol, or a version that this client does not know. Metadata: address. */
+    /** The request was sent, but no response arrived before the timeout. Metadata: {@code address}. */
+    NO_RESPONSE(Effect.UNKNOWN),
+    /**
+     * The peer uses another protocol, or a protocol version that this client does not support. Metadata:
+     * {@code address}.
+     */
     PROTOCOL_MISMATCH(Effect.FAULT),
-    /** The producer's buffer stayed full for as long as a send may block. Metadata: limit_bytes. */
+    /** The producer's buffer stayed full for {@link ProducerSettings#blockMax}. Metadata: {@code limit_bytes}. */
     BUFFER_FULL(Effect.REFUSED),
-    /** The record was not written because another record of its atomic batch is invalid. Metadata: record_index. */
+    /**
+     * The record was not written because another record of its atomic batch is invalid. Metadata: {@code record_index}.
+     */
     BATCH_ABORTED(Effect.REFUSED),
     /** The library of a compression codec cannot be loaded in this process. The records themselves are intact. */
     COMPRESSION_UNAVAILABLE(Effect.REFUSED),
-    /** The client, or the producer, was closed first. */
+    /** The client or the producer was closed before the operation completed. */
     CLOSED(Effect.REFUSED),
-    /** The calling thread was interrupted while it waited; the call itself may go on. */
+    /** The calling thread was interrupted while waiting. The operation itself may still complete. */
     INTERRUPTED(Effect.FAULT);
 
-    /** What happened to the request. */
+    /** What an error implies about the request. */
     private enum Effect {
-        /** Surely nothing, and the same request may succeed later. */
+        /** The request was definitely not applied, and a retry may succeed. */
         NOT_APPLIED,
-        /** Nobody knows; the same request may succeed later, and may then have been applied twice. */
+        /** The outcome is unknown. A retry may succeed, but may apply the request twice. */
         UNKNOWN,
-        /** Surely nothing, and only a different request can succeed. */
+        /** The request was definitely not applied, and cannot succeed unchanged. */
         REFUSED,
-        /** Nobody knows, and there is no point in repeating it. */
+        /** The outcome is unknown, and a retry will not help. */
         FAULT
     }
 
@@ -85,12 +91,20 @@ public enum FailureReason {
         this.effect = effect;
     }
 
-    /** Whether the same request may succeed later. */
+    /**
+     * Returns whether the same request may succeed later.
+     *
+     * @return true if the error is transient
+     */
     public boolean isRetriable() {
         return effect == Effect.NOT_APPLIED || effect == Effect.UNKNOWN;
     }
 
-    /** Whether the request may have been applied although it failed. */
+    /**
+     * Returns whether the request may have been applied despite the error.
+     *
+     * @return true if the outcome is unknown, false if this error implies that the request was not applied
+     */
     public boolean isOutcomeUnknown() {
         return effect == Effect.UNKNOWN || effect == Effect.FAULT;
     }
@@ -103,7 +117,7 @@ public enum FailureReason {
     public boolean isConnectionTrouble() {
         return this == CONNECTION_FAILED
                 || this == CONNECTION_LOST
-                || this == NO_ANSWER
+                || this == NO_RESPONSE
                 || this == INCONSISTENT_CLUSTER_ID;
     }
 }

@@ -4,35 +4,40 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Where a broker serves clients, written {@code host:port}; a host that is an IPv6 address stands in brackets.
+ * The address of a broker's client listener, written as {@code host:port}. An IPv6 address is enclosed in brackets.
+ * Immutable.
  *
- * @param host a name or an address, without brackets
- * @param port 1 to 65535
+ * @param host a host name or IP address, without brackets
+ * @param port the port, from 1 to 65535
  */
 public record HostPort(String host, int port) {
-    /** What Kafka's clients expect, too. */
+    /** The default client port, which is the same as Kafka's. */
     public static final int DEFAULT_PORT = 9092;
 
     private static final int PORT_MAX = 65_535;
 
     /**
-     * Checks both.
+     * Creates a validated address.
      *
-     * @throws IllegalArgumentException if the host is empty or the port out of range
+     * @param host a host name or IP address, without brackets
+     * @param port the port, from 1 to 65535
+     * @throws IllegalArgumentException if the host is blank or the port is out of range
      */
     public HostPort {
         if (host.isBlank()) {
-            throw new IllegalArgumentException("an address needs a host before ':" + port + "'");
+            throw new IllegalArgumentException("invalid address: the host is missing before ':" + port + "'");
         }
         if (port < 1 || port > PORT_MAX) {
-            throw new IllegalArgumentException("a port is 1 to " + PORT_MAX + ", not " + port);
+            throw new IllegalArgumentException("invalid port " + port + ": must be between 1 and " + PORT_MAX);
         }
     }
 
     /**
-     * Reads {@code host}, {@code host:port} or {@code [IPv6]:port}; without a port it is {@value #DEFAULT_PORT}.
+     * Parses {@code host}, {@code host:port} or {@code [IPv6]:port}. The port defaults to {@value #DEFAULT_PORT}.
      *
-     * @throws IllegalArgumentException with a message for the user, if it is none of these
+     * @param text the address to parse
+     * @return the address
+     * @throws IllegalArgumentException if the text is not a valid address; the message is suitable for end users
      */
     public static HostPort parse(String text) {
         String trimmed = text.trim();
@@ -43,19 +48,22 @@ public record HostPort(String host, int port) {
         if (host.startsWith("[") && host.endsWith("]")) {
             host = host.substring(1, host.length() - 1);
         } else if (host.indexOf(':') >= 0) {
-            throw new IllegalArgumentException("'" + text + "' is not host:port (an IPv6 address needs brackets)");
+            throw new IllegalArgumentException("invalid address '" + text + "': expected host:port (an IPv6 address needs brackets)");
         }
         String port = hasPort ? trimmed.substring(colon + 1) : Integer.toString(DEFAULT_PORT);
         if (!port.matches("[0-9]{1,5}")) {
-            throw new IllegalArgumentException("'" + text + "' is not host:port: '" + port + "' is not a port");
+            throw new IllegalArgumentException("invalid address '" + text + "': '" + port + "' is not a port number");
         }
         return new HostPort(host, Integer.parseInt(port));
     }
 
     /**
-     * Reads a list separated by commas.
+     * Parses a comma-separated list of addresses.
      *
-     * @throws IllegalArgumentException with a message for the user, if it is empty or one of them is wrong
+     * @param text the list to parse
+     * @return the addresses, in order; never empty
+     * @throws IllegalArgumentException if the list is empty or an address is invalid; the message is suitable for end
+     *     users
      */
     public static List<HostPort> parseList(String text) {
         List<HostPort> addresses = new ArrayList<>();
@@ -65,7 +73,7 @@ public record HostPort(String host, int port) {
             }
         }
         if (addresses.isEmpty()) {
-            throw new IllegalArgumentException("'" + text + "' names no broker: host:port[,host:port...]");
+            throw new IllegalArgumentException("no broker address in '" + text + "': expected host:port[,host:port...]");
         }
         return List.copyOf(addresses);
     }

@@ -6,8 +6,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A call failed, after all retries that its time allowed. Says why, with the data to act on, and whether the request may
- * have been applied all the same.
+ * An error from a client operation, raised after all retries that the timeout allowed. It carries an {@link ErrorCode}
+ * and machine-readable details, and indicates whether the request may have been applied anyway.
  */
 public final class MillraceException extends RuntimeException {
     private final FailureReason reason;
@@ -50,27 +50,48 @@ public final class MillraceException extends RuntimeException {
         this.retryDelay = retryDelay;
     }
 
-    /** Why the last attempt failed. */
+    /**
+     * Returns the cause of the last failed attempt.
+     *
+     * @return the error code
+     */
     public FailureReason reason() {
         return reason;
     }
 
-    /** What belongs to the reason: the leader, the valid range, the limit that was passed; names as in the protocol. */
+    /**
+     * Returns the details of the error, such as the leader, the valid offset range or the exceeded limit. The protocol
+     * defines the keys for each error code.
+     *
+     * @return an unmodifiable map, possibly empty
+     */
     public Map<String, String> metadata() {
         return metadata;
     }
 
-    /** Whether the same request may succeed later. */
+    /**
+     * Returns whether the same request may succeed later.
+     *
+     * @return true if the error is transient
+     */
     public boolean isRetriable() {
         return reason.isRetriable();
     }
 
-    /** Whether the request may have been applied by one of the attempts, although none was answered with success. */
+    /**
+     * Returns whether one of the attempts may have been applied, although none was acknowledged.
+     *
+     * @return true if the outcome is unknown, false if the request was definitely not applied
+     */
     public boolean isOutcomeUnknown() {
         return outcomeUnknown;
     }
 
-    /** How long the broker asks to wait before the next attempt, if it does. */
+    /**
+     * Returns how long the broker asked the client to wait before retrying.
+     *
+     * @return the delay, or empty if the broker did not request one
+     */
     public Optional<Duration> retryDelay() {
         return Optional.ofNullable(retryDelay);
     }

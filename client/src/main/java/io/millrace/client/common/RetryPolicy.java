@@ -5,41 +5,47 @@ import java.time.Duration;
 import java.util.random.RandomGenerator;
 
 /**
- * How long to wait before asking again: exponential back-off with jitter, so that many clients that failed together do not
- * come back together. For how long in all is not decided here but by the time-out of each call.
+ * The back-off between retries. It is exponential with jitter, so that clients that failed together do not retry
+ * together. The timeout of each call, not this policy, limits the total time. Immutable.
  *
- * @param backoffInitial before the first retry; more than 0
- * @param backoffMax before any retry, unless the broker asks for more
- * @param jitter the part of a wait that is random, 0 to 1: with 0.5, a wait of 100 ms is 50 to 100 ms
+ * @param backoffInitial the delay before the first retry; must be positive. Default: 20 ms
+ * @param backoffMax the maximum delay before a retry, unless the broker requests a longer one. Default: 500 ms
+ * @param jitter the random fraction of each delay, from 0 to 1; with 0.5, a delay of 100 ms becomes 50 to 100 ms.
+ *     Default: 0.5
  */
 public record RetryPolicy(Duration backoffInitial, Duration backoffMax, double jitter) {
     /**
-     * From 20 ms to 500 ms: an election takes 0.5 to 1 s, and the new leader should not be kept waiting for much longer than
-     * it took.
+     * The default policy, from 20 ms to 500 ms. An election takes 0.5 to 1 s, so a client finds the new leader soon
+     * after it is elected.
      */
     public static final RetryPolicy DEFAULT = new RetryPolicy(Duration.ofMillis(20), Duration.ofMillis(500), 0.5);
 
     /**
-     * Checks all three.
+     * Creates a validated policy.
      *
-     * @throws IllegalArgumentException if one is out of its range
+     * @param backoffInitial the delay before the first retry
+     * @param backoffMax the maximum delay before a retry, unless the broker requests a longer one
+     * @param jitter the random fraction of each delay, from 0 to 1
+     * @throws IllegalArgumentException if a value is out of range
      */
     public RetryPolicy {
         backoffInitial = Durations.bounded(backoffInitial);
         backoffMax = Durations.bounded(backoffMax);
         if (backoffInitial.isNegative() || backoffInitial.isZero() || backoffMax.compareTo(backoffInitial) < 0) {
             throw new IllegalArgumentException(
-                    "0 < backoffInitial <= backoffMax does not hold: " + backoffInitial + ", " + backoffMax);
+                    "backoffInitial is " + backoffInitial + ", but must be positive and at most backoffMax, which is " + backoffMax);
         }
         if (!(jitter >= 0 && jitter <= 1)) {
-            throw new IllegalArgumentException("jitter is 0 to 1, not " + jitter);
+            throw new IllegalArgumentException("jitter is " + jitter + ", but must be between 0 and 1");
         }
     }
 
     /**
-     * How long to wait after so many failures in a row.
+     * Returns the delay before the next retry.
      *
-     * @param failures 1 or more
+     * @param failures the number of consecutive failures, at least 1
+     * @param random the source of the jitter
+     * @return the delay
      */
     public Duration backoff(int failures, RandomGenerator random) {
         long nanosMax = backoffMax.toNanos();

@@ -5,14 +5,14 @@ import io.millrace.protocol.TopicPartition;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Hears what became of a commit, on one of the client's threads. */
+/** A callback for the result of an asynchronous offset commit. It runs on one of the client's threads. */
 @FunctionalInterface
 public interface CommitCallback {
     /**
-     * Called once.
+     * Called once, when the commit has succeeded or failed.
      *
-     * @param offsets that were to be committed
-     * @param failure null if they all were
+     * @param offsets the offsets that were to be committed
+     * @param exception the error, or null if all offsets were committed
      */
     void completed(Map<TopicPartition, OffsetAndMetadata> offsets, @Nullable MillraceException failure);
 }

@@ -287,7 +287,7 @@ public interface Consumer extends AutoCloseable {
      *
      * @param workers the number of threads and the ordering guarantee
      * @param handler called for each record; must be thread-safe if there are several workers
-     * @throws MillraceException with the errors of {@link #poll}. If the handler throws: INTERNAL_FAULT with that
+     * @throws MillraceException with the errors of {@link #poll}. If the handler throws: INTERNAL_ERROR with that
      *     cause, and with the record's topic, partition and offset in the metadata
      * @throws IllegalStateException if another thread is in {@link #poll} or {@link #forEach}
      */

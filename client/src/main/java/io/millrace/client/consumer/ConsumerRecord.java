@@ -7,13 +7,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A record that was read.
+ * A record read from a partition. Immutable.
  *
- * @param partition where it is
- * @param offset its place there
- * @param timestampMillis milliseconds since 1970, as its producer gave it
- * @param key null is not the same as empty
- * @param value null is not the same as empty
+ * @param topicPartition the topic and partition of the record
+ * @param offset the offset of the record in its partition
+ * @param timestampMillis the timestamp set by the producer, in milliseconds since the Unix epoch
+ * @param key the key, or null; null is distinct from empty
+ * @param value the value, or null; null is distinct from empty
+ * @param headers the headers, in order
  */
 public record ConsumerRecord(
         TopicPartition partition,
@@ -22,12 +23,25 @@ public record ConsumerRecord(
         @Nullable Bytes key,
         @Nullable Bytes value,
         List<Header> headers) {
-    /** Takes a copy of the headers, unless they cannot change. */
+    /**
+     * Creates a record with an unmodifiable copy of the headers.
+     *
+     * @param topicPartition the topic and partition of the record
+     * @param offset the offset of the record in its partition
+     * @param timestampMillis the timestamp set by the producer, in milliseconds since the Unix epoch
+     * @param key the key, or null
+     * @param value the value, or null
+     * @param headers the headers, in order
+     */
     public ConsumerRecord {
         headers = List.copyOf(headers);
     }
 
-    /** The name of its topic. */
+    /**
+     * Returns the name of the record's topic.
+     *
+     * @return the topic name
+     */
     public String topic() {
         return partition.topic();
     }

@@ -4,21 +4,26 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a consumer reads.
+ * The settings of a {@link Consumer}. Start from {@link #DEFAULT} and use the {@code with} methods. Immutable.
  *
- * @param fetchBytesMin the broker delays a fetch response until the partition has this many bytes, or until
- *     {@code fetchWaitMax} has passed. Larger values trade latency for fewer requests. From 1 to {@code fetchBytesMax};
- *     capped by the partition's share of {@code bufferBytesMax} and by the broker's {@code partition.fetch-size}
- * @param fetchBytesMax of one partition in one answer, but at least one batch
- * @param prefetchBytesMax what may wait of each partition until it is polled, in bytes as they were written; one answer fits in
- *     any case
- * @param bufferBytesMax the same of all partitions together. Each has an equal share, so that none waits for another, and one batch in any case
- * @param fetchWaitMax how long a broker waits for {@code fetchBytesMin} bytes before it responds; at most 60 s
- * @param pollRecordsMax in one {@link Consumer#poll}
- * @param reset where to begin without a position
- * @param anyReplica whether replicas that do not lead may be read: those in the client's rack if there are any. They take load off the
- *     leaders, and are some milliseconds behind
- * @param group to take part in, or to keep offsets in; null: none
+ * @param fetchBytesMin the number of bytes that a fetch waits for. The broker delays its response until the partition
+ *     has this many bytes or {@code fetchWaitMax} has passed, so larger values trade latency for fewer requests. From 1
+ *     to {@code fetchBytesMax}; capped by the partition's share of {@code bufferBytesMax} and by the broker's
+ *     {@code partition.fetch-size}. Default: 1
+ * @param fetchBytesMax the maximum number of bytes per partition in one fetch response. At least one batch is always
+ *     returned. Default: 1 MiB
+ * @param prefetchBytesMax the maximum number of bytes buffered per partition until they are polled. Batches count with
+ *     their stored (compressed) size. Must be at least {@code fetchBytesMax}. Default: 4 MiB
+ * @param bufferBytesMax the maximum number of bytes buffered for all partitions together. Each partition gets an equal
+ *     share, so that none starves another, and can always buffer one batch. Default: 64 MiB
+ * @param fetchWaitMax how long a broker waits for {@code fetchBytesMin} bytes before it responds; at most 60 s.
+ *     Default: 5 s
+ * @param pollRecordsMax the maximum number of records returned by one {@link Consumer#poll}. Default: 1,000
+ * @param autoOffsetReset where to start in a partition without a valid position. Default:
+ *     {@link OffsetResetStrategy#EARLIEST}
+ * @param followerRead whether the consumer may fetch from followers. It prefers replicas in the client's rack. Follower
+ *     reads take load off the leaders, but lag a few milliseconds behind. Default: false
+ * @param group the consumer group to join or to commit offsets to, or null for none. Default: null
  */
 public record ConsumerSettings(
         int fetchBytesMin,
@@ -33,36 +38,50 @@ public record ConsumerSettings(
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
     /**
-     * 1 byte to 1 MiB per response, 4 MiB buffered per partition and 64 MiB in total, a fetch wait of 5 s and 1,000
-     * records per poll. Reads from leaders and starts at the earliest offset.
+     * The default settings: 1 byte to 1 MiB per response, 4 MiB buffered per partition and 64 MiB in total, a fetch
+     * wait of 5 s and 1,000 records per poll. Reads from leaders and starts at the earliest offset.
      */
     public static final ConsumerSettings DEFAULT = new ConsumerSettings(
             1, 1 << 20, 4 << 20, 64 << 20, Duration.ofSeconds(5), 1_000, ResetPolicy.EARLIEST, false, null);
 
     /**
-     * Checks all of them.
+     * Creates validated settings.
      *
-     * @throws IllegalArgumentException if one is out of its range
+     * @param fetchBytesMin the number of bytes that a fetch waits for
+     * @param fetchBytesMax the maximum number of bytes per partition in one fetch response
+     * @param prefetchBytesMax the maximum number of bytes buffered per partition until they are polled
+     * @param bufferBytesMax the maximum number of bytes buffered for all partitions together
+     * @param fetchWaitMax how long a broker waits for {@code fetchBytesMin} bytes before it responds
+     * @param pollRecordsMax the maximum number of records returned by one {@link Consumer#poll}
+     * @param autoOffsetReset where to start in a partition without a valid position
+     * @param followerRead whether the consumer may fetch from followers
+     * @param group the consumer group to join or to commit offsets to, or null for none
+     * @throws IllegalArgumentException if a value is out of range
      */
     public ConsumerSettings {
         if (fetchBytesMax <= 0 || prefetchBytesMax < fetchBytesMax || pollRecordsMax <= 0) {
             throw new IllegalArgumentException(
-                    "0 < fetchBytesMax <= prefetchBytesMax and 0 < pollRecordsMax do not hold: " + fetchBytesMax + ", "
-                            + prefetchBytesMax + ", " + pollRecordsMax);
+                    "fetchBytesMax is " + fetchBytesMax + ", prefetchBytesMax is " + prefetchBytesMax + " and pollRecordsMax is " + pollRecordsMax + ", but all must be positive, and prefetchBytesMax must be at least fetchBytesMax");
         }
         if (fetchBytesMin < 1 || fetchBytesMin > fetchBytesMax) {
             throw new IllegalArgumentException("fetchBytesMin is " + fetchBytesMin
                     + ", but must be between 1 and fetchBytesMax, which is " + fetchBytesMax);
         }
         if (bufferBytesMax <= 0) {
-            throw new IllegalArgumentException("bufferBytesMax is more than 0, not " + bufferBytesMax);
+            throw new IllegalArgumentException("bufferBytesMax is " + bufferBytesMax + ", but must be positive");
         }
         if (fetchWaitMax.isNegative() || fetchWaitMax.compareTo(WAIT_MAX) > 0) {
-            throw new IllegalArgumentException("fetchWaitMax is 0 to 60 s, not " + fetchWaitMax);
+            throw new IllegalArgumentException("fetchWaitMax is " + fetchWaitMax + ", but must be between 0 and 60 s");
         }
     }
 
-    /** The same with another {@link #fetchBytesMin}. */
+    /**
+     * Returns a copy with a different value of {@link #fetchBytesMin}.
+     *
+     * @param newFetchBytesMin the number of bytes that a fetch waits for, from 1 to {@code fetchBytesMax}
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ConsumerSettings withFetchBytesMin(int newFetchBytesMin) {
         return new ConsumerSettings(
                 newFetchBytesMin,
@@ -76,7 +95,13 @@ public record ConsumerSettings(
                 group);
     }
 
-    /** The same with another {@link #fetchBytesMax}. */
+    /**
+     * Returns a copy with a different value of {@link #fetchBytesMax}.
+     *
+     * @param newFetchBytesMax the limit in bytes, from {@code fetchBytesMin} to {@code prefetchBytesMax}
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ConsumerSettings withFetchBytesMax(int newFetchBytesMax) {
         return new ConsumerSettings(
                 fetchBytesMin,
@@ -90,7 +115,13 @@ public record ConsumerSettings(
                 group);
     }
 
-    /** The same with another {@link #prefetchBytesMax}. */
+    /**
+     * Returns a copy with a different value of {@link #prefetchBytesMax}.
+     *
+     * @param newPrefetchBytesMax the limit in bytes, at least {@code fetchBytesMax}
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ConsumerSettings withPrefetchBytesMax(int newPrefetchBytesMax) {
         return new ConsumerSettings(
                 fetchBytesMin,
@@ -104,7 +135,13 @@ public record ConsumerSettings(
                 group);
     }
 
-    /** The same with another {@link #bufferBytesMax}. */
+    /**
+     * Returns a copy with a different value of {@link #bufferBytesMax}.
+     *
+     * @param newBufferBytesMax the limit in bytes, at least 1
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ConsumerSettings withBufferBytesMax(int newBufferBytesMax) {
         return new ConsumerSettings(
                 fetchBytesMin,
@@ -118,7 +155,13 @@ public record ConsumerSettings(
                 group);
     }
 
-    /** The same with another {@link #fetchWaitMax}. */
+    /**
+     * Returns a copy with a different value of {@link #fetchWaitMax}.
+     *
+     * @param newFetchWaitMax the maximum wait, from 0 to 60 s
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ConsumerSettings withFetchWaitMax(Duration newFetchWaitMax) {
         return new ConsumerSettings(
                 fetchBytesMin,
@@ -132,7 +175,13 @@ public record ConsumerSettings(
                 group);
     }
 
-    /** The same with another {@link #pollRecordsMax}. */
+    /**
+     * Returns a copy with a different value of {@link #pollRecordsMax}.
+     *
+     * @param newPollRecordsMax the maximum number of records per poll, at least 1
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ConsumerSettings withPollRecordsMax(int newPollRecordsMax) {
         return new ConsumerSettings(
                 fetchBytesMin,
@@ -146,7 +195,12 @@ public record ConsumerSettings(
                 group);
     }
 
-    /** The same with another {@link #reset}. */
+    /**
+     * Returns a copy with a different value of {@link #autoOffsetReset}.
+     *
+     * @param newAutoOffsetReset where to start in a partition without a valid position
+     * @return the modified copy
+     */
     public ConsumerSettings withReset(ResetPolicy newReset) {
         return new ConsumerSettings(
                 fetchBytesMin,
@@ -160,7 +214,12 @@ public record ConsumerSettings(
                 group);
     }
 
-    /** The same with another {@link #anyReplica}. */
+    /**
+     * Returns a copy with a different value of {@link #followerRead}.
+     *
+     * @param newFollowerRead whether the consumer may fetch from followers
+     * @return the modified copy
+     */
     public ConsumerSettings withAnyReplica(boolean newAnyReplica) {
         return new ConsumerSettings(
                 fetchBytesMin,
@@ -174,7 +233,12 @@ public record ConsumerSettings(
                 group);
     }
 
-    /** The same with another {@link #group}. */
+    /**
+     * Returns a copy with a different value of {@link #group}.
+     *
+     * @param newGroup the group settings
+     * @return the modified copy
+     */
     public ConsumerSettings withGroup(GroupSettings newGroup) {
         return new ConsumerSettings(
                 fetchBytesMin,
@@ -188,7 +252,13 @@ public record ConsumerSettings(
                 newGroup);
     }
 
-    /** The same in the group of this name, with {@link GroupSettings#of}. */
+    /**
+     * Returns a copy that uses the named group with the defaults of {@link GroupSettings#of}.
+     *
+     * @param newGroup the group id
+     * @return the modified copy
+     * @throws IllegalArgumentException if the group id is empty
+     */
     public ConsumerSettings withGroup(String newGroup) {
         return withGroup(GroupSettings.of(newGroup));
     }

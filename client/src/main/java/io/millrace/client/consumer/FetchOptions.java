@@ -3,56 +3,93 @@ package io.millrace.client.consumer;
 import java.time.Duration;
 
 /**
- * How much to wait for and to take, and of whom.
+ * The options of one fetch by a {@link PartitionReader}. Immutable.
  *
- * @param bytesMax stop after so many bytes of batches, but give at least one batch; more than 0
- * @param bytesMin answer when there are so many, or the wait is over; more than 0
- * @param waitMax how long to wait for them, at most 60 s; 0: answer at once with what is there
- * @param anyReplica whether one that does not lead may answer, with what it knows to be committed
- * @param linearizable whether whoever answers first makes sure with a majority that it has all that was acknowledged before the fetch began (ReadIndex, §6.4
- *     of Ongaro's dissertation)
+ * @param bytesMax the maximum size of the returned batches, in bytes; at least one batch is always returned. Must be
+ *     positive. Default: 1 MiB
+ * @param bytesMin the number of bytes that the broker waits for before it responds; must be positive. Default: 1
+ * @param waitMax how long the broker waits for {@code bytesMin} bytes; at most 60 s. With 0 it responds immediately.
+ *     Default: 500 ms
+ * @param followerRead whether a follower may serve the fetch; it returns only records that it knows to be committed.
+ *     Default: false
+ * @param linearizable whether the response must reflect every write that was acknowledged before the fetch started. The
+ *     replica first confirms this with a quorum (ReadIndex, §6.4 of Ongaro's dissertation). Default: false
  */
 public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean anyReplica, boolean linearizable) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
-    /** Up to 1 MiB, and up to 500 ms for the first byte. */
+    /** The default options: fetch up to 1 MiB from the leader, and wait up to 500 ms for the first byte. */
     public static final FetchOptions DEFAULT = new FetchOptions(1024 * 1024, 1, Duration.ofMillis(500));
 
     /**
-     * Checks the numbers.
+     * Creates validated options.
      *
-     * @throws IllegalArgumentException if one is out of its range
+     * @param bytesMax the maximum size of the returned batches, in bytes
+     * @param bytesMin the number of bytes that the broker waits for before it responds
+     * @param waitMax how long the broker waits for {@code bytesMin} bytes
+     * @param followerRead whether a follower may serve the fetch
+     * @param linearizable whether the response must reflect every write that was acknowledged before the fetch started
+     * @throws IllegalArgumentException if a value is out of range
      */
     public FetchOptions {
         if (bytesMax <= 0 || bytesMin <= 0) {
-            throw new IllegalArgumentException("bytesMax and bytesMin are more than 0");
+            throw new IllegalArgumentException("bytesMax is " + bytesMax + " and bytesMin is " + bytesMin + ", but both must be positive");
         }
         if (waitMax.isNegative() || waitMax.compareTo(WAIT_MAX) > 0) {
-            throw new IllegalArgumentException("waitMax is 0 to 60 s, not " + waitMax);
+            throw new IllegalArgumentException("waitMax is " + waitMax + ", but must be between 0 and 60 s");
         }
     }
 
-    /** Of the leader, which answers with what it has. */
+    /**
+     * Creates options for a fetch from the leader, without a linearizability check.
+     *
+     * @param bytesMax the maximum size of the returned batches, in bytes
+     * @param bytesMin the number of bytes that the broker waits for before it responds
+     * @param waitMax how long the broker waits for {@code bytesMin} bytes; at most 60 s
+     * @throws IllegalArgumentException if a value is out of range
+     */
     public FetchOptions(int bytesMax, int bytesMin, Duration waitMax) {
         this(bytesMax, bytesMin, waitMax, false, false);
     }
 
-    /** The same with another {@link #bytesMax}. */
+    /**
+     * Returns a copy with a different value of {@link #bytesMax}.
+     *
+     * @param newBytesMax the limit in bytes, at least 1
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public FetchOptions withBytesMax(int newBytesMax) {
         return new FetchOptions(newBytesMax, bytesMin, waitMax, anyReplica, linearizable);
     }
 
-    /** The same with another {@link #waitMax}. */
+    /**
+     * Returns a copy with a different value of {@link #waitMax}.
+     *
+     * @param newWaitMax the maximum wait, from 0 to 60 s
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public FetchOptions withWaitMax(Duration newWaitMax) {
         return new FetchOptions(bytesMax, bytesMin, newWaitMax, anyReplica, linearizable);
     }
 
-    /** The same with another {@link #anyReplica}. */
+    /**
+     * Returns a copy with a different value of {@link #followerRead}.
+     *
+     * @param newFollowerRead whether a follower may serve the fetch
+     * @return the modified copy
+     */
     public FetchOptions withAnyReplica(boolean newAnyReplica) {
         return new FetchOptions(bytesMax, bytesMin, waitMax, newAnyReplica, linearizable);
     }
 
-    /** The same with another {@link #linearizable}. */
+    /**
+     * Returns a copy with a different value of {@link #linearizable}.
+     *
+     * @param newLinearizable whether the fetch must reflect all previously acknowledged writes
+     * @return the modified copy
+     */
     public FetchOptions withLinearizable(boolean newLinearizable) {
         return new FetchOptions(bytesMax, bytesMin, waitMax, anyReplica, newLinearizable);
     }

@@ -4,14 +4,21 @@ import io.millrace.protocol.record.StoredRecord;
 import java.util.List;
 
 /**
- * What one fetch gave.
+ * The result of one fetch. Immutable.
  *
- * @param records from the offset that was asked for on, in order, none missing; empty if the wait was over first
- * @param nextOffset where to go on
- * @param available what could be read of the partition when the broker answered
+ * @param records the records from the requested offset on, in order and without gaps; empty if none arrived within the
+ *     wait time
+ * @param nextOffset the offset to fetch next
+ * @param available the partition's readable offset range when the broker responded
  */
 public record FetchedRecords(List<StoredRecord> records, long nextOffset, OffsetRange available) {
-    /** Takes a copy of the records, unless they cannot change. */
+    /**
+     * Creates a result with an unmodifiable copy of the records.
+     *
+     * @param records the records from the requested offset on, in order and without gaps
+     * @param nextOffset the offset to fetch next
+     * @param available the partition's readable offset range when the broker responded
+     */
     public FetchedRecords {
         records = List.copyOf(records);
     }

@@ -1,9 +1,9 @@
 package io.millrace.client.consumer;
 
 /**
- * What can be read of a partition now.
+ * The readable offset range of a partition. Immutable.
  *
- * @param earliest the first offset that can be read
- * @param latest the offset after the last committed record: the next one will get it
+ * @param earliest the first readable offset (the log start offset)
+ * @param latest the offset after the last committed record (the high watermark)
  */
 public record OffsetRange(long earliest, long latest) {}

@@ -4,23 +4,38 @@ import io.millrace.protocol.TopicPartition;
 import java.util.Set;
 
 /**
- * Hears which partitions a member of a group is given and has to let go of. Called by the thread that polls or runs
- * {@link Consumer#forEach}; partitions that stay are not mentioned, and pause only for as long as it takes. A {@code commitSync} in it waits for partitions without
- * a leader; {@code commitAsync} does not, and is made before the partitions go all the same.
+ * A listener for changes to a group member's assignment. It runs on the thread that polls or runs
+ * {@link Consumer#forEach}.
+ *
+ * <p>Rebalancing is incremental. Retained partitions are not reported, and they pause only while the listener runs. A
+ * {@code commitSync} in the listener blocks while a partition has no leader. A {@code commitAsync} does not block, and
+ * still completes before the partitions are released.
  */
 public interface RebalanceListener {
-    /** Does nothing. */
+    /** A listener that does nothing. */
     RebalanceListener NONE = new RebalanceListener() {};
 
-    /** These are read from now on, from where the group has committed. The place to seek elsewhere. */
+    /**
+     * Called when partitions are added to the assignment. Consumption starts at the group's committed offsets, unless
+     * this method seeks elsewhere.
+     *
+     * @param partitions the newly assigned partitions
+     */
     default void onAssigned(Set<TopicPartition> partitions) {}
 
     /**
-     * Nothing more comes of these, and what did is handled; when this returns they belong to others. The place to commit, if that is not done
-     * automatically.
+     * Called before partitions are released to other members. All of their returned records have been handled, and no
+     * more will be returned. Commit offsets here if auto-commit is disabled.
+     *
+     * @param partitions the revoked partitions
      */
     default void onRevoked(Set<TopicPartition> partitions) {}
 
-    /** These belonged to others before this member knew: it was taken for dead. Nothing can be committed for them. */
+    /**
+     * Called when partitions were reassigned without an orderly revocation, for example because the session expired.
+     * Their offsets can no longer be committed.
+     *
+     * @param partitions the lost partitions
+     */
     default void onLost(Set<TopicPartition> partitions) {}
 }

@@ -1,8 +1,17 @@
 package io.millrace.client.consumer;
 
-/** What an application does with each record, on the threads of {@link Consumer#forEach}. */
+/**
+ * The application's processing of each record in {@link Consumer#forEach}. It must be thread-safe if there is more than
+ * one worker.
+ */
 @FunctionalInterface
 public interface RecordHandler {
-    /** Handles it. If it throws, {@link Consumer#forEach} ends with that, and the record does not count as handled. */
+    /**
+     * Handles one record.
+     *
+     * @param record the record
+     * @throws Exception if handling fails; the record then does not count as handled, and {@link Consumer#forEach} ends
+     *     with the error
+     */
     void handle(ConsumerRecord record) throws Exception;
 }

@@ -1,11 +1,14 @@
 package io.millrace.client.consumer;
 
-/** Where a consumer begins in a partition for which it has no position, or one that cannot be read (any more). */
+/**
+ * Where a consumer starts in a partition that has no position, or whose position is out of range. Corresponds to
+ * Kafka's {@code auto.offset.reset}.
+ */
 public enum ResetPolicy {
-    /** At the first record that can be read. */
+    /** Starts at the first readable record. */
     EARLIEST,
-    /** At the next record that is written. */
+    /** Starts at the next record that is written. */
     LATEST,
-    /** Nowhere: {@link Consumer#poll} fails with OFFSET_OUT_OF_RANGE until the application seeks. */
+    /** Does not reset. {@link Consumer#poll} fails with OFFSET_OUT_OF_RANGE until the application seeks. */
     ERROR
 }

@@ -1,47 +1,71 @@
 package io.millrace.client.consumer;
 
 /**
- * How {@link Consumer#forEach} spreads records over threads.
+ * The settings of the worker threads of {@link Consumer#forEach}. Immutable.
  *
- * @param workers how many threads
- * @param order what is handled in order, one record after the other
- * @param queueRecordsMax how many records wait for each worker; a partition whose next record finds no room waits, and no other
+ * @param workers the number of threads; at least 1. Default: 1
+ * @param order which records are handled sequentially and in order. Default: {@link Order#PARTITION}
+ * @param queueRecordsMax the capacity of each worker's queue, in records; at least 1. A full queue delays only the
+ *     partitions whose next record goes to that worker. Default: 100
  */
 public record WorkerSettings(int workers, Order order, int queueRecordsMax) {
-    /** What is handled in order. */
+    /** The scope within which records are handled in order. */
     public enum Order {
-        /** The records of each partition. */
+        /** The records of each partition are handled in order. */
         PARTITION,
-        /** The records of each partition that have the same key; those without a key, like one key. More can be done at a time. */
+        /**
+         * The records of each partition that have the same key are handled in order, which allows more parallelism.
+         * Records without a key count as one key.
+         */
         KEY
     }
 
-    /** One thread, so everything is in order, with a hundred records waiting. */
+    /** The default settings: one thread, which handles all records in order, with a queue of 100 records. */
     public static final WorkerSettings DEFAULT = new WorkerSettings(1, Order.PARTITION, 100);
 
     /**
-     * Checks all of them.
+     * Creates validated settings.
      *
-     * @throws IllegalArgumentException if one is out of its range
+     * @param workers the number of threads
+     * @param order which records are handled sequentially and in order
+     * @param queueRecordsMax the capacity of each worker's queue, in records
+     * @throws IllegalArgumentException if a value is out of range
      */
     public WorkerSettings {
         if (workers < 1 || queueRecordsMax < 1) {
             throw new IllegalArgumentException(
-                    "workers and queueRecordsMax are 1 or more, not " + workers + " and " + queueRecordsMax);
+                    "workers is " + workers + " and queueRecordsMax is " + queueRecordsMax + ", but both must be at least 1");
         }
     }
 
-    /** The same with another number of {@link #workers}. */
+    /**
+     * Returns a copy with a different value of {@link #workers}.
+     *
+     * @param newWorkers the number of threads, at least 1
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public WorkerSettings withWorkers(int newWorkers) {
         return new WorkerSettings(newWorkers, order, queueRecordsMax);
     }
 
-    /** The same with another {@link #order}. */
+    /**
+     * Returns a copy with a different value of {@link #order}.
+     *
+     * @param newOrder which records are handled in order
+     * @return the modified copy
+     */
     public WorkerSettings withOrder(Order newOrder) {
         return new WorkerSettings(workers, newOrder, queueRecordsMax);
     }
 
-    /** The same with another {@link #queueRecordsMax}. */
+    /**
+     * Returns a copy with a different value of {@link #queueRecordsMax}.
+     *
+     * @param newQueueRecordsMax the capacity of each worker's queue, at least 1
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public WorkerSettings withQueueRecordsMax(int newQueueRecordsMax) {
         return new WorkerSettings(workers, order, newQueueRecordsMax);
     }

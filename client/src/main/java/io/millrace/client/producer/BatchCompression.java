@@ -1,8 +1,9 @@
 package io.millrace.client.producer;
 
 /**
- * How a producer compresses its batches. One that compression does not make smaller is sent as it is. Where a topic does not take what
- * is chosen here (its setting {@code compression.types}), something that it takes is chosen instead.
+ * The compression that a producer applies to its batches. A batch that compression does not shrink is sent
+ * uncompressed. If the topic's {@code compression.types} setting does not allow the chosen codec, the producer uses an
+ * allowed one instead.
  */
 public enum BatchCompression {
     NONE,
@@ -10,6 +11,6 @@ public enum BatchCompression {
     SNAPPY,
     LZ4,
     ZSTD,
-    /** By size: nothing below 1 KiB, LZ4 to 100 KiB, ZSTD above. */
+    /** Chooses by batch size: no compression below 1 KiB, LZ4 up to 100 KiB, and ZSTD above that. */
     AUTO
 }

@@ -1,13 +1,17 @@
 package io.millrace.client.producer;
 
-/** An application's own choice of partitions, for records that do not name one. Called by whichever thread sends. */
+/**
+ * A custom partitioning strategy for records that do not specify a partition. It runs on the thread that sends the
+ * record, so it must be thread-safe if several threads share the producer.
+ */
 @FunctionalInterface
 public interface PartitionChooser {
     /**
-     * Chooses.
+     * Chooses the partition for a record.
      *
-     * @param partitions how many the topic has
-     * @return 0 to {@code partitions - 1}
+     * @param record the record to be sent
+     * @param partitions the number of partitions of the record's topic
+     * @return a partition number from 0 to {@code partitions - 1}
      */
     int choose(ProducerRecord record, int partitions);
 }

@@ -5,25 +5,41 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an application has a producer call.
+ * The application code that a producer calls. Immutable.
  *
- * @param chooser null: by the key's hash as Kafka does it, and without a key one partition after the other
- * @param interceptors called in this order
+ * @param partitioner the custom partitioner, or null for the default. The default hashes the key as Kafka does, and
+ *     sends records without a key to one partition at a time
+ * @param interceptors the interceptors, in call order
  */
 public record ProducerHooks(@Nullable PartitionChooser chooser, List<ProducerInterceptor> interceptors) {
     public static final ProducerHooks NONE = new ProducerHooks(null, List.of());
 
-    /** Keeps a copy of the list. */
+    /**
+     * Creates hooks with a copy of the list of interceptors.
+     *
+     * @param partitioner the custom partitioner, or null for the default
+     * @param interceptors the interceptors, in call order
+     */
     public ProducerHooks {
         interceptors = List.copyOf(interceptors);
     }
 
-    /** The same with this choice of partitions. */
+    /**
+     * Returns a copy with a different value of {@link #partitioner}.
+     *
+     * @param newPartitioner the custom partitioner
+     * @return the modified copy
+     */
     public ProducerHooks withChooser(PartitionChooser newChooser) {
         return new ProducerHooks(newChooser, interceptors);
     }
 
-    /** The same with one interceptor more, as the last. */
+    /**
+     * Returns a copy with an additional interceptor, which is called last.
+     *
+     * @param interceptor the interceptor to add
+     * @return the modified copy
+     */
     public ProducerHooks withInterceptor(ProducerInterceptor interceptor) {
         List<ProducerInterceptor> more = new ArrayList<>(interceptors);
         more.add(interceptor);

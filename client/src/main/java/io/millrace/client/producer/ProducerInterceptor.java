@@ -4,20 +4,31 @@ import io.millrace.client.common.MillraceException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sees each record of a producer go and its outcome come, for tracing and the like. Called on the sending thread, and on the
- * client's own for outcomes: it should not block. What it throws, {@code send} throws; what it throws at an outcome is lost.
+ * A hook that observes or modifies every record of a producer and observes its result, for example for tracing.
+ * {@link #onSend} runs on the sending thread and {@link #onAcknowledgement} on the client's threads, so implementations
+ * must be thread-safe and should not block. An exception from {@code onSend} is thrown by {@code send}. An exception
+ * from {@code onAcknowledgement} does not affect the record.
  */
 public interface ProducerInterceptor {
     /**
-     * Called before a record is taken.
+     * Called before the producer accepts a record.
      *
-     * @return the record to send instead, for instance with another header; or the same
+     * @param record the record to be sent
+     * @return the record to send, which is either the same record or a modified copy, for example with an additional
+     *     header
      */
     default ProducerRecord beforeSend(ProducerRecord record) {
         return record;
     }
 
-    /** Called once for each record, as {@link SendCallback#completed}, with what {@link #beforeSend} returned. */
+    /**
+     * Called once for each record, when it is acknowledged or has failed. Exactly one of {@code metadata} and
+     * {@code exception} is null.
+     *
+     * @param record the record that {@link #onSend} returned
+     * @param metadata where the record was written, or null if it failed
+     * @param exception the error, or null if the record was written
+     */
     default void afterSend(
             ProducerRecord record, @Nullable RecordPosition position, @Nullable MillraceException failure) {}
 }

@@ -7,18 +7,20 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A record to be written.
+ * A record to be sent by a {@link Producer}. Immutable.
  *
  * <pre>{@code
  * ProducerRecord.of("orders", Bytes.utf8("o-17"), Bytes.utf8("{…}")).withHeader("trace", Bytes.utf8("4bf92f35"))
  * }</pre>
  *
- * @param topic where to
- * @param partition where exactly; null: by the key's hash, as Kafka does it, or without a key to each partition in turn
- * @param key null is not the same as empty
- * @param value null is not the same as empty
- * @param timestampMillis since 1970; null: the time of {@link Producer#send}
- * @param headers in this order
+ * @param topic the name of the topic
+ * @param partition the partition number, or null to let the producer choose. By default it hashes the key as Kafka
+ *     does, and sends records without a key to one partition at a time
+ * @param key the key, or null; null is distinct from empty
+ * @param value the value, or null; null is distinct from empty
+ * @param timestampMillis the timestamp in milliseconds since the Unix epoch, or null for the time of
+ *     {@link Producer#send}
+ * @param headers the headers, in order
  */
 public record ProducerRecord(
         String topic,
@@ -28,41 +30,79 @@ public record ProducerRecord(
         @Nullable Long timestampMillis,
         List<Header> headers) {
     /**
-     * Checks the numbers.
+     * Creates a validated record with a copy of the headers.
      *
+     * @param topic the name of the topic
+     * @param partition the partition number, or null to let the producer choose
+     * @param key the key, or null
+     * @param value the value, or null
+     * @param timestampMillis the timestamp in milliseconds since the Unix epoch, or null for the time of
+     *     {@link Producer#send}
+     * @param headers the headers, in order
      * @throws IllegalArgumentException if the partition or the timestamp is negative
      */
     public ProducerRecord {
         if (partition != null && partition < 0) {
-            throw new IllegalArgumentException("a partition's number is 0 or more, not " + partition);
+            throw new IllegalArgumentException("partition is " + partition + ", but must not be negative");
         }
         if (timestampMillis != null && timestampMillis < 0) {
-            throw new IllegalArgumentException("a timestamp is 0 or more, not " + timestampMillis);
+            throw new IllegalArgumentException("timestampMillis is " + timestampMillis + ", but must not be negative");
         }
         headers = List.copyOf(headers);
     }
 
-    /** A value without a key. */
+    /**
+     * Creates a record without a key.
+     *
+     * @param topic the name of the topic
+     * @param value the value, or null
+     * @return the record
+     */
     public static ProducerRecord of(String topic, @Nullable Bytes value) {
         return new ProducerRecord(topic, null, null, value, null, List.of());
     }
 
-    /** A value with a key, which decides the partition. */
+    /**
+     * Creates a record with a key, which determines its partition.
+     *
+     * @param topic the name of the topic
+     * @param key the key, or null
+     * @param value the value, or null
+     * @return the record
+     */
     public static ProducerRecord of(String topic, @Nullable Bytes key, @Nullable Bytes value) {
         return new ProducerRecord(topic, null, key, value, null, List.of());
     }
 
-    /** The same for this partition, whatever the key says. */
+    /**
+     * Returns a copy that is sent to the given partition regardless of its key.
+     *
+     * @param newPartition the partition number
+     * @return the modified copy
+     * @throws IllegalArgumentException if the partition is negative
+     */
     public ProducerRecord toPartition(int newPartition) {
         return new ProducerRecord(topic, newPartition, key, value, timestampMillis, headers);
     }
 
-    /** The same with another time, in milliseconds since 1970. */
+    /**
+     * Returns a copy with the given timestamp.
+     *
+     * @param newTimestampMillis the timestamp in milliseconds since the Unix epoch
+     * @return the modified copy
+     * @throws IllegalArgumentException if the timestamp is negative
+     */
     public ProducerRecord withTimestamp(long newTimestampMillis) {
         return new ProducerRecord(topic, partition, key, value, newTimestampMillis, headers);
     }
 
-    /** The same with one header more, as the last. */
+    /**
+     * Returns a copy with an additional header after the existing ones.
+     *
+     * @param name the name of the header
+     * @param headerValue the value of the header, or null
+     * @return the modified copy
+     */
     public ProducerRecord withHeader(String name, @Nullable Bytes headerValue) {
         List<Header> more = new ArrayList<>(headers);
         more.add(new Header(name, headerValue));

@@ -7,28 +7,33 @@ import java.time.Duration;
 import java.util.function.Consumer;
 
 /**
- * How a producer batches, waits and gives up.
+ * The settings of a {@link Producer}. Start from {@link #DEFAULT} and use the {@code with} methods. Immutable.
  *
- * @param batchBytesMax a batch is closed before it passes this size, in bytes; a larger record gets a batch of its own
- * @param linger how long a batch that is not full waits for more records. With 0, a record leaves at once if its partition has
- *     no request under way, and otherwise gathers with others until all are answered or the batch is full: no delay when idle,
- *     large batches under load. Never more than half of {@code deliveryTimeout}, whatever this says
- * @param bufferBytesMax what all records that are not acknowledged yet may take, in bytes
- * @param blockMax how long a send waits for room in the buffer (then BUFFER_FULL), or for the topic's metadata (then CONNECTION_FAILED). With 0
- *     it never waits: records that name no partition fail until the metadata is there, which the first of them asks for. Also how long a topic that does
- *     not exist yet is waited for (then UNKNOWN_TOPIC), as with Kafka's {@code max.block.ms}, but counted from the first send to it and not for each; a record that
- *     names its partition waits for that in the buffer
- * @param deliveryTimeout from when the first record of a batch was taken until the batch fails, whatever is tried in between. One that
- *     has to be numbered or split anew waits for those that are on their way behind it, for as long again at most
- * @param compression of each batch; its size limits are those before compression
- * @param idempotent whether a batch that is sent again, because an answer was lost, is written once all the same. Costs one
- *     question to the cluster before the first batch
- * @param maxInFlight how many full batches of one partition may be under way at once. Idempotent, 1 to 16, since a partition
- *     remembers the last 16 of a producer, and their order is kept whatever is repeated. Otherwise with more than 1 a repeated
- *     batch may come after later ones
- * @param stopAtFailure whether the producer closes when a record has failed, and of its partition nothing leaves that was sent after it: so,
- *     if it is idempotent, no record is missing before others. What is left fails with CLOSED
- * @param hooks what the application has the producer call
+ * @param batchBytesMax the maximum size of a batch in bytes, before compression; a larger record gets its own batch. At
+ *     least 1 KiB. Default: 512 KiB
+ * @param linger how long a partial batch waits for more records. With 0, a record is sent immediately if its partition
+ *     has no request in flight. Otherwise records accumulate until all responses have arrived or the batch is full.
+ *     This gives no delay when idle and large batches under load. Capped at half of {@code deliveryTimeout}. Default: 0
+ * @param bufferBytesMax the maximum total size of unacknowledged records, in bytes; at least {@code batchBytesMax}.
+ *     Default: 32 MiB
+ * @param blockMax how long a send may block. It fails with BUFFER_FULL if it was waiting for buffer space, and with
+ *     CONNECTION_FAILED if it was waiting for topic metadata. With 0 a send never blocks; records without a partition
+ *     then fail until the metadata, which the first of them requests, has arrived. This is also how long the producer
+ *     waits for a missing topic to be created before it fails with UNKNOWN_TOPIC. Unlike Kafka's {@code max.block.ms},
+ *     that wait runs from the first send to the topic, not per send. A record with an explicit partition waits for the
+ *     topic in the buffer. Default: 60 s
+ * @param deliveryTimeout the time limit for delivering a batch, including all retries. It starts when the batch
+ *     receives its first record. A batch that needs new sequence numbers or must be split also waits for the in-flight
+ *     batches behind it, for at most the same time again. Default: 60 s
+ * @param compression the compression of each batch. Default: {@link BatchCompression#NONE}
+ * @param idempotent whether a batch that is retried after a lost response is written only once. This costs one extra
+ *     request before the first batch. Default: true
+ * @param maxInFlight the maximum number of full batches in flight per partition. An idempotent producer allows 1 to 16,
+ *     because the leader remembers the last 16 batches of each producer, and it preserves their order across retries.
+ *     Without idempotence, values above 1 can reorder retried batches. Default: 8
+ * @param stopOnFailure whether the producer closes when a record fails. Later records of the same partition are then
+ *     not sent, so an idempotent producer leaves no gaps. The remaining records fail with CLOSED. Default: false
+ * @param hooks the custom partitioner and interceptors. Default: {@link ProducerHooks#NONE}
  */
 public record ProducerSettings(
         int batchBytesMax,
@@ -41,12 +46,12 @@ public record ProducerSettings(
         int maxInFlight,
         boolean stopAtFailure,
         ProducerHooks hooks) {
-    /** 4 MiB of full batches keep a disk busy, and eight such producers fit into the queue of a partition. */
+    /** Eight full batches (4 MiB) keep a disk busy, and a partition's queue has capacity for eight such producers. */
     private static final int IN_FLIGHT = 8;
 
     /**
-     * 512 KiB batches, no linger, 32 MiB of buffer, 60 s to block and 60 s to deliver, no compression, idempotent, eight batches
-     * in flight.
+     * The default settings: 512 KiB batches, no linger, a 32 MiB buffer, 60 s each for blocking and delivery, no
+     * compression, idempotence, and eight batches in flight per partition.
      */
     public static final ProducerSettings DEFAULT = new ProducerSettings(
             512 * 1024,
@@ -63,65 +68,115 @@ public record ProducerSettings(
     private static final int BATCH_BYTES_MIN = 1024;
 
     /**
-     * Checks all of them.
+     * Creates validated settings.
      *
-     * @throws IllegalArgumentException if a size is too small or a time negative
+     * @param batchBytesMax the maximum size of a batch in bytes, before compression
+     * @param linger how long a partial batch waits for more records
+     * @param bufferBytesMax the maximum total size of unacknowledged records, in bytes
+     * @param blockMax how long a send may block
+     * @param deliveryTimeout the time limit for delivering a batch, including all retries
+     * @param compression the compression of each batch
+     * @param idempotent whether a batch that is retried after a lost response is written only once
+     * @param maxInFlight the maximum number of full batches in flight per partition
+     * @param stopOnFailure whether the producer closes when a record fails
+     * @param hooks the custom partitioner and interceptors
+     * @throws IllegalArgumentException if a value is out of range
      */
     public ProducerSettings {
         if (batchBytesMax < BATCH_BYTES_MIN) {
             throw new IllegalArgumentException(
-                    "batchBytesMax is " + BATCH_BYTES_MIN + " or more, not " + batchBytesMax);
+                    "batchBytesMax is " + batchBytesMax + ", but must be at least " + BATCH_BYTES_MIN);
         }
         if (bufferBytesMax < batchBytesMax) {
             throw new IllegalArgumentException(
-                    "bufferBytesMax, " + bufferBytesMax + ", must hold a batch of " + batchBytesMax);
+                    "bufferBytesMax is " + bufferBytesMax + ", but must be at least batchBytesMax, which is " + batchBytesMax);
         }
         linger = Durations.bounded(linger);
         blockMax = Durations.bounded(blockMax);
         deliveryTimeout = Durations.bounded(deliveryTimeout);
         if (linger.isNegative() || blockMax.isNegative()) {
-            throw new IllegalArgumentException("linger and blockMax are 0 or more");
+            throw new IllegalArgumentException("linger is " + linger + " and blockMax is " + blockMax + ", but neither may be negative");
         }
         if (deliveryTimeout.isNegative() || deliveryTimeout.isZero()) {
-            throw new IllegalArgumentException("deliveryTimeout is more than 0");
+            throw new IllegalArgumentException("deliveryTimeout is " + deliveryTimeout + ", but must be positive");
         }
         if (maxInFlight < 1 || (idempotent && maxInFlight > REMEMBERED_BATCHES)) {
-            throw new IllegalArgumentException("maxInFlight is 1 or more, for an idempotent producer at most "
-                    + REMEMBERED_BATCHES + ", not " + maxInFlight);
+            throw new IllegalArgumentException("maxInFlight is " + maxInFlight + ", but must be at least 1, and at most " + REMEMBERED_BATCHES + " for an idempotent producer");
         }
     }
 
-    /** The same with another {@link #batchBytesMax}. */
+    /**
+     * Returns a copy with a different value of {@link #batchBytesMax}.
+     *
+     * @param newBatchBytesMax the limit in bytes, from 1,024 to {@code bufferBytesMax}
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ProducerSettings withBatchBytesMax(int newBatchBytesMax) {
         return with(copy -> copy.batchBytesMax = newBatchBytesMax);
     }
 
-    /** The same with another {@link #linger}. */
+    /**
+     * Returns a copy with a different value of {@link #linger}.
+     *
+     * @param newLinger how long a partial batch waits for more records; not negative
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ProducerSettings withLinger(Duration newLinger) {
         return with(copy -> copy.linger = newLinger);
     }
 
-    /** The same with another {@link #bufferBytesMax}. */
+    /**
+     * Returns a copy with a different value of {@link #bufferBytesMax}.
+     *
+     * @param newBufferBytesMax the limit in bytes, at least {@code batchBytesMax}
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ProducerSettings withBufferBytesMax(int newBufferBytesMax) {
         return with(copy -> copy.bufferBytesMax = newBufferBytesMax);
     }
 
-    /** The same with another {@link #blockMax}. */
+    /**
+     * Returns a copy with a different value of {@link #blockMax}.
+     *
+     * @param newBlockMax how long a send may block; not negative
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ProducerSettings withBlockMax(Duration newBlockMax) {
         return with(copy -> copy.blockMax = newBlockMax);
     }
 
-    /** The same with another {@link #deliveryTimeout}. */
+    /**
+     * Returns a copy with a different value of {@link #deliveryTimeout}.
+     *
+     * @param newDeliveryTimeout the time limit for delivering a batch; positive
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ProducerSettings withDeliveryTimeout(Duration newDeliveryTimeout) {
         return with(copy -> copy.deliveryTimeout = newDeliveryTimeout);
     }
 
-    /** The same with another {@link #compression}. */
+    /**
+     * Returns a copy with a different value of {@link #compression}.
+     *
+     * @param newCompression the compression of each batch
+     * @return the modified copy
+     */
     public ProducerSettings withCompression(BatchCompression newCompression) {
         return with(copy -> copy.compression = newCompression);
     }
 
-    /** The same with another {@link #idempotent}; without it one batch in flight, unless {@link #withMaxInFlight} says otherwise. */
+    /**
+     * Returns a copy with idempotence enabled or disabled. This also resets {@link #maxInFlight} to 8 or 1
+     * respectively, so call {@link #withMaxInFlight} afterwards to override that.
+     *
+     * @param newIdempotent whether the producer is idempotent
+     * @return the modified copy
+     */
     public ProducerSettings withIdempotence(boolean newIdempotent) {
         return with(copy -> {
             copy.idempotent = newIdempotent;
@@ -129,17 +184,33 @@ public record ProducerSettings(
         });
     }
 
-    /** The same with another {@link #maxInFlight}. */
+    /**
+     * Returns a copy with a different value of {@link #maxInFlight}.
+     *
+     * @param newMaxInFlight the number of batches per partition; at least 1, and at most 16 for an idempotent producer
+     * @return the modified copy
+     * @throws IllegalArgumentException if the value is out of range
+     */
     public ProducerSettings withMaxInFlight(int newMaxInFlight) {
         return with(copy -> copy.maxInFlight = newMaxInFlight);
     }
 
-    /** The same with another {@link #stopAtFailure}. */
+    /**
+     * Returns a copy with a different value of {@link #stopOnFailure}.
+     *
+     * @param newStopOnFailure whether the producer closes when a record fails
+     * @return the modified copy
+     */
     public ProducerSettings withStopAtFailure(boolean newStopAtFailure) {
         return with(copy -> copy.stopAtFailure = newStopAtFailure);
     }
 
-    /** The same with other {@link #hooks}. */
+    /**
+     * Returns a copy with a different value of {@link #hooks}.
+     *
+     * @param newHooks the custom partitioner and interceptors
+     * @return the modified copy
+     */
     public ProducerSettings withHooks(ProducerHooks newHooks) {
         return with(copy -> copy.hooks = newHooks);
     }
@@ -150,7 +221,7 @@ public record ProducerSettings(
         return copy.settings();
     }
 
-    /** Settings while one of them is changed. */
+    /** A mutable copy of the settings, used by the {@code with} methods. */
     private static final class Copy {
         private int batchBytesMax;
         private Duration linger;

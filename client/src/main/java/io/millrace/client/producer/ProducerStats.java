@@ -3,15 +3,15 @@ package io.millrace.client.producer;
 import io.millrace.client.common.MillraceException;
 
 /**
- * What a producer has done since it was made.
+ * A snapshot of a producer's counters since it was created. Immutable.
  *
- * @param recordsAcknowledged durable on a majority
- * @param recordsFailed given up; {@link MillraceException#isOutcomeUnknown()} of each tells whether it may be there all the
- *     same
- * @param batchesRetried acknowledged, after an attempt that failed
- * @param batchesPossiblyDuplicated of these, the ones that had an attempt with an unknown outcome: their records may have
- *     been written twice; 0 for an idempotent producer
- * @param recordsPossiblyDuplicated the records in these
+ * @param recordsAcknowledged the number of records that a majority of replicas acknowledged
+ * @param recordsFailed the number of records that failed; {@link MillraceException#isOutcomeUnknown()} indicates for
+ *     each whether it may have been written anyway
+ * @param batchesRetried the number of batches that were acknowledged after at least one failed attempt
+ * @param batchesPossiblyDuplicated the number of retried batches that had an attempt with an unknown outcome, so that
+ *     their records may have been written twice; always 0 for an idempotent producer
+ * @param recordsPossiblyDuplicated the number of records in those batches
  */
 public record ProducerStats(
         long recordsAcknowledged,

@@ -3,22 +3,41 @@ package io.millrace.client.producer;
 import io.millrace.protocol.FlushPolicy;
 
 /**
- * Where a record was written.
+ * The metadata of an acknowledged record. Immutable.
  *
- * @param offset its place in the partition: 0, 1, 2 … without gaps
- * @param timestampMillis the record's time, since 1970: the one it was given, or that of its send
- * @param flush how durable it was when it was acknowledged: the topic's policy
- * @param duplicate whether it was not written, since its topic compares records by content (setting {@code deduplication.window.ms}) and had
- *     one of the same key and value already: that one's offset this is
+ * @param topic the name of the topic
+ * @param partition the partition number
+ * @param offset the offset of the record in its partition; offsets start at 0 and have no gaps
+ * @param timestampMillis the record's timestamp in milliseconds since the Unix epoch; the time of the send if the
+ *     record had none
+ * @param flushPolicy the topic's flush policy, which determines how durable the record was when it was acknowledged
+ * @param duplicate whether the record was skipped because the topic deduplicates by content
+ *     ({@code deduplication.window.ms}) and already had a record with the same key and value; {@code offset} then
+ *     refers to that record
  */
 public record RecordPosition(
         String topic, int partition, long offset, long timestampMillis, FlushPolicy.When flush, boolean duplicate) {
-    /** One that was written. */
+    /**
+     * Creates the metadata of a record that is not a duplicate.
+     *
+     * @param topic the name of the topic
+     * @param partition the partition number
+     * @param offset the offset of the record
+     * @param timestampMillis the record's timestamp in milliseconds since the Unix epoch
+     * @param flushPolicy the topic's flush policy
+     */
     public RecordPosition(String topic, int partition, long offset, long timestampMillis, FlushPolicy.When flush) {
         this(topic, partition, offset, timestampMillis, flush, false);
     }
 
-    /** On the disks of a majority. */
+    /**
+     * Creates the metadata of a record that is not a duplicate and was flushed to disk on a majority of replicas.
+     *
+     * @param topic the name of the topic
+     * @param partition the partition number
+     * @param offset the offset of the record
+     * @param timestampMillis the record's timestamp in milliseconds since the Unix epoch
+     */
     public RecordPosition(String topic, int partition, long offset, long timestampMillis) {
         this(topic, partition, offset, timestampMillis, FlushPolicy.When.COMMIT);
     }

@@ -4,11 +4,17 @@ import io.millrace.client.common.MillraceException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Hears what became of a record; called on one of the client's threads, where it should not block, or, if the record is not taken at all, by {@code send}
- * itself.
+ * A callback for the result of a send. It normally runs on one of the client's threads and should not block. If the
+ * producer rejects the record immediately, it runs inside {@code send}.
  */
 @FunctionalInterface
 public interface SendCallback {
-    /** Called once; exactly one of the two is null. What it throws is for the thread's handler of uncaught exceptions. */
+    /**
+     * Called once, when the record is acknowledged or has failed. Exactly one argument is null. An exception thrown
+     * here goes to the thread's uncaught exception handler.
+     *
+     * @param metadata where the record was written, or null if it failed
+     * @param exception the error, or null if the record was written
+     */
     void completed(@Nullable RecordPosition position, @Nullable MillraceException failure);
 }

@@ -2,11 +2,20 @@ package io.millrace.client.producer;
 
 import io.millrace.client.common.MillraceException;
 
-/** What became of one record of {@link Producer#sendBatch}. */
+/** The result for one record of {@link Producer#sendBatch}. */
 public sealed interface SendResult {
-    /** On a majority, as durably as {@link RecordPosition#flush} says. */
+    /**
+     * A record that a majority of replicas acknowledged. {@link RecordMetadata#flushPolicy} indicates its durability.
+     *
+     * @param metadata where the record was written
+     */
     record Written(RecordPosition position) implements SendResult {}
 
-    /** Given up; {@link MillraceException#isOutcomeUnknown()} tells whether it may be there all the same. */
+    /**
+     * A record that failed. {@link MillraceException#isOutcomeUnknown()} indicates whether it may have been written
+     * anyway.
+     *
+     * @param exception the error
+     */
     record Failed(MillraceException failure) implements SendResult {}
 }

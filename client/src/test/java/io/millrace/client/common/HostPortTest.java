@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 
 class HostPortTest {
     @Test
-    void addressesAreReadAsTheyAreWritten() {
+    void parsesAndFormatsAddresses() {
         assertThat(HostPort.parseList("a:1, b ,[::1]:3,[fe80::1]"))
                 .containsExactly(
                         new HostPort("a", 1),
@@ -19,7 +19,7 @@ class HostPortTest {
     }
 
     @Test
-    void whatIsNoAddressIsRefused() {
+    void rejectsInvalidAddresses() {
         for (String bad : new String[] {"", ",", "a:", "a:b", "a:0", "a:65536", "a:999999", ":1", "::1", "a:-1"}) {
             assertThatThrownBy(() -> HostPort.parseList(bad)).as(bad).isInstanceOf(IllegalArgumentException.class);
         }

@@ -8,8 +8,8 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Goes over a partition from its first record to its last and compares with what its producer sent. Each partition has one
- * producer, which sends one value after the other, so order is a matter of one list.
+ * Compares all records of a partition with what its producer sent. Each partition has one producer that sends
+ * sequentially, so the expected order is a single list.
  */
 final class Audit {
     private static final int EXAMPLES_MAX = 10;
@@ -27,9 +27,12 @@ final class Audit {
     }
 
     /**
-     * @param unacknowledged there though nobody was told so: allowed
-     * @param duplicates copies beyond the first: the producers are idempotent and send no value a second time
-     * @param problems examples, in words; empty if all is well
+     * The result of an audit.
+     *
+     * @param unacknowledged records that are present but were never acknowledged, which is allowed
+     * @param duplicates copies beyond the first, which are errors because the producers are idempotent and never resend
+     *     a value themselves
+     * @param problems example descriptions; empty if there are no problems
      */
     record Findings(
             int records,
@@ -44,7 +47,7 @@ final class Audit {
         }
     }
 
-    /** The next record. */
+    /** Checks the next record. */
     void read(long offset, @Nullable Bytes value) {
         if (offset != nextOffset) {
             problem("offset " + offset + " follows " + (nextOffset - 1));
@@ -54,7 +57,7 @@ final class Audit {
         int number = sent.numberOf(value);
         if (number < 0) {
             changed++;
-            problem("the record at offset " + offset + " is not one that was sent");
+            problem("the record at offset " + offset + " was never sent");
             return;
         }
         seen.set(number);
@@ -74,13 +77,11 @@ final class Audit {
             }
             if (!seenWhereAcknowledged.get(number)) {
                 lost++;
-                problem("value " + number + " was acknowledged at offset " + offset.getAsLong() + " and is not there"
-                        + (seen.get(number) ? ", but elsewhere" : ", nor anywhere"));
+                problem("value " + number + " was acknowledged at offset " + offset.getAsLong() + " but is " + (seen.get(number) ? "at another offset" : "missing"));
             }
             if (offset.getAsLong() <= last) {
                 reordered++;
-                problem("value " + number + " was acknowledged at offset " + offset.getAsLong() + ", an earlier one at "
-                        + last);
+                problem("value " + number + " was acknowledged at offset " + offset.getAsLong() + ", but an earlier value at offset " + last);
             }
             last = Math.max(last, offset.getAsLong());
         }

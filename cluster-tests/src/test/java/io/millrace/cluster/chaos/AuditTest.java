@@ -6,7 +6,7 @@ import io.millrace.protocol.Bytes;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** That a run cannot look well when it is not. */
+/** Checks that the audit detects every kind of failure. */
 class AuditTest {
     private final Sent sent = new Sent(3);
 
@@ -38,7 +38,7 @@ class AuditTest {
     }
 
     @Test
-    void whatIsReadBackAsItWasSentIsWell() {
+    void passesWhenRecordsMatch() {
         acknowledged(0, 1, 2, 3);
         Audit.Findings found = reading(0, 1, 2, 3);
         assertThat(found.isWell()).isTrue();
@@ -47,7 +47,7 @@ class AuditTest {
     }
 
     @Test
-    void recordsThatNobodyWasToldOfAreCountedAndAllowed() {
+    void unacknowledgedRecordsAreCountedAndAllowed() {
         acknowledged(0, 1, -1, 3);
         Audit.Findings found = reading(0, 1, 2, 3);
         assertThat(found.isWell()).isTrue();
@@ -55,7 +55,7 @@ class AuditTest {
     }
 
     @Test
-    void copiesAreFound() {
+    void detectsDuplicates() {
         acknowledged(2, 3, -1, 5);
         Audit.Findings found = reading(0, 1, 0, 1, 2, 3);
         assertThat(found.isWell()).isFalse();
@@ -63,7 +63,7 @@ class AuditTest {
     }
 
     @Test
-    void anAcknowledgedRecordThatIsNotThereIsLost() {
+    void missingAcknowledgedRecordIsLost() {
         acknowledged(0, 1, 2, 3);
         assertThat(reading(0, 1, 2).lost()).isEqualTo(1);
         assertThat(reading(0, 1, 2).isWell()).isFalse();
@@ -71,19 +71,19 @@ class AuditTest {
     }
 
     @Test
-    void anAcknowledgedRecordThatIsElsewhereThanWasSaidIsLost() {
+    void acknowledgedRecordAtWrongOffsetIsLost() {
         acknowledged(0, 1, 2, 3);
         assertThat(reading(0, 2, 1, 3).lost()).isEqualTo(2);
     }
 
     @Test
-    void acknowledgementsOutOfOrderAreFound() {
+    void detectsReorderedAcknowledgments() {
         acknowledged(0, 2, 1, 3);
         assertThat(reading(0, 2, 1, 3).reordered()).isEqualTo(1);
     }
 
     @Test
-    void aByteThatDiffersIsFound() {
+    void detectsChangedByte() {
         acknowledged(0, 1);
         byte[] changed = Sent.valueOf(3, 1).toByteArray();
         changed[1_000] ^= 1;
@@ -95,7 +95,7 @@ class AuditTest {
     }
 
     @Test
-    void anOffsetThatIsMissingIsFound() {
+    void detectsOffsetGap() {
         Audit audit = new Audit(sent);
         audit.read(0, Sent.valueOf(3, 0));
         audit.read(2, Sent.valueOf(3, 1));

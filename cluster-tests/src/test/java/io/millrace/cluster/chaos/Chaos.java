@@ -16,19 +16,22 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.DoubleStream;
 
-/** A cluster of three under load and under faults. */
+/** A chaos run on a cluster of three brokers under load. */
 final class Chaos implements AutoCloseable {
-    /** That of {@code -XX:+ExitOnOutOfMemoryError}. */
+    /** The exit code of {@code -XX:+ExitOnOutOfMemoryError}. */
     private static final int EXIT_OUT_OF_MEMORY = 3;
 
     private static final int BROKERS = 3;
-    /** How long after its end a fault may still be the reason for a gap: elections, clients that look for the leader. */
+    /**
+     * How long after a fault ends a gap is still attributed to it, to allow for elections and leader discovery by
+     * clients.
+     */
     private static final long AFTERMATH_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final double NOTABLE_GAP_MILLIS = 3_000;
     private static final long RESTART_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** A fault begins or ends. */
+    /** The start or end of a fault. */
     private record Step(long atMillis, Fault fault, boolean begins) {}
 
     private record Lived(Fault fault, long beginNanos, long endNanos) {}
@@ -41,22 +44,24 @@ final class Chaos implements AutoCloseable {
     private final Links links;
     private final ProcessCluster cluster;
 
-    /** How many faults keep a broker down, or stopped, now. */
+    /** The number of active faults that keep each broker killed or paused. */
     private final int[] kills = new int[BROKERS + 1];
 
     private final int[] pauses = new int[BROKERS + 1];
     private final long[] endedNanos = new long[BROKERS + 1];
     private final Map<Fault, Long> beginNanos = new java.util.HashMap<>();
     private final List<Lived> lived = new ArrayList<>();
-    /** Brokers that ended by themselves, by exit code. */
+    /** The number of unexpected broker exits, by exit code. */
     private final Map<Integer, Integer> exits = new TreeMap<>();
 
     private long startNanos;
 
     /**
-     * @param partitions of the topic
-     * @param consumers of one group, that come and go as well; may be 0
-     * @param seed decides which of them go when
+     * Prepares a run.
+     *
+     * @param partitions the number of partitions of the topic
+     * @param consumers the number of consumers in one group, which are also killed and stopped; may be 0
+     * @param seed determines the consumer faults
      */
     Chaos(Path directory, List<Fault> plan, int partitions, int consumers, long seed) throws IOException {
         this.directory = directory;
@@ -88,7 +93,7 @@ final class Chaos implements AutoCloseable {
         this.members = new Members(directory, cluster.addresses(), seed);
     }
 
-    /** @return whether all is well */
+    /** Runs the fault plan and returns whether all checks passed. */
     boolean run(int recordsPerSecond, long millis) throws Exception {
         say("starting " + BROKERS + " brokers, with data and logs in " + directory);
         cluster.startAll();
@@ -108,9 +113,9 @@ final class Chaos implements AutoCloseable {
             }
             superviseUntil(millis);
             long faultsOverNanos = System.nanoTime();
-            say("no more faults: everybody must be back, and every partition must go on");
+            say("faults have ended; waiting for all brokers and partitions to recover");
             members.supervise(elapsedMillis(), false).forEach(this::say);
-            awaitEverybody(load); // and so every gap that a fault has made is over
+            awaitEverybody(load); // this also ends every gap that a fault caused
             load.end();
             awaitAgreement();
             if (consumers > 0) {
@@ -138,7 +143,7 @@ final class Chaos implements AutoCloseable {
         System.out.printf("%8.1f s  %s%n", startNanos == 0 ? 0 : elapsedMillis() / 1e3, what);
     }
 
-    // ------------------------------------------------------------------------------------------------------- faults
+    // Faults
 
     private void begin(Fault fault) throws IOException, InterruptedException {
         say(fault.toString());
@@ -168,7 +173,7 @@ final class Chaos implements AutoCloseable {
             }
             case PAUSE -> {
                 if (--pauses[broker] == 0) {
-                    cluster.resume(broker); // one that was killed meanwhile needs none
+                    cluster.resume(broker); // no effect if the broker was killed in the meantime
                 }
             }
             case PARTITION, ONE_WAY -> forLinks(fault, (from, to) -> links.heal(from, to, fault.breaksConnections()));
@@ -194,7 +199,7 @@ final class Chaos implements AutoCloseable {
         }
     }
 
-    // --------------------------------------------------------------------------------------------------- supervision
+    // Supervision
 
     private void superviseUntil(long millis) throws IOException, InterruptedException {
         while (elapsedMillis() < millis) {
@@ -206,7 +211,7 @@ final class Chaos implements AutoCloseable {
         }
     }
 
-    /** Starts a broker again that has ended by itself, as whoever runs brokers would. */
+    /** Restarts any broker that has exited on its own, as a process supervisor would. */
     private void supervise() throws IOException {
         for (int broker = 1; broker <= BROKERS; broker++) {
             Optional<Process> process = cluster.process(broker);
@@ -216,7 +221,7 @@ final class Chaos implements AutoCloseable {
                 endedNanos[broker] = System.nanoTime();
                 int exit = process.get().exitValue();
                 exits.merge(exit, 1, Integer::sum);
-                say("broker " + broker + " has ended by itself, with exit code " + exit);
+                say("broker " + broker + " exited unexpectedly with exit code " + exit);
             } else if (System.nanoTime() - endedNanos[broker] > RESTART_AFTER_NANOS) {
                 endedNanos[broker] = 0;
                 cluster.start(broker);
@@ -242,12 +247,12 @@ final class Chaos implements AutoCloseable {
         for (int partition = 0; partition < partitions; partition++) {
             int awaited = partition;
             ProcessCluster.await(
-                    "partition " + partition + " goes on",
+                    "partition " + partition + " acknowledges records again",
                     () -> load.acknowledgedByPartition().get(awaited) > before.get(awaited));
         }
     }
 
-    /** Until every replica has on disk what its leader has. */
+    /** Waits until every replica has its leader's whole log on disk. */
     private void awaitAgreement() {
         for (int partition = 0; partition < partitions; partition++) {
             int awaited = partition;
@@ -275,7 +280,7 @@ final class Chaos implements AutoCloseable {
         return agreeing == BROKERS;
     }
 
-    // -------------------------------------------------------------------------------------------------------- report
+    // Report
 
     private boolean report(Load load, long faultsOverNanos) throws IOException {
         int problems = 0;
@@ -308,18 +313,17 @@ final class Chaos implements AutoCloseable {
         gaps.forEach((kind, all) -> System.out.printf(
                 "%-10s %6d %18.0f %18.0f%n", kind, all.size(), percentile(all, 0.5), percentile(all, 1)));
         System.out.println(
-                "(the longest time in which some partition acknowledged nothing, while the fault lasted or shortly"
-                        + " after; faults that overlap share it)");
+                "(a gap is the longest time in which some partition acknowledged nothing, during or shortly after" + " the fault; overlapping faults share it)");
         System.out.printf(
-                "longest gap of all             %10.0f ms%n", load.longestGapMillis(startNanos, faultsOverNanos));
-        System.out.printf("removed and started again      %10d%n", startedAgain());
-        System.out.printf("ended by themselves            %10s%n", exits.isEmpty() ? "none" : exits);
+                "longest gap overall            %10.0f ms%n", load.longestGapMillis(startNanos, faultsOverNanos));
+        System.out.printf("restarts after removal         %10d%n", startedAgain());
+        System.out.printf("unexpected exits               %10s%n", exits.isEmpty() ? "none" : exits);
         System.out.printf("sent                           %10d%n", load.sent());
         System.out.printf("acknowledged                   %10d%n", load.acknowledged());
         System.out.printf(
-                "given up by the producer       %10s%n", load.failures().isEmpty() ? "none" : load.failures());
+                "failed sends                   %10s%n", load.failures().isEmpty() ? "none" : load.failures());
         System.out.printf("read back                      %10d%n", records);
-        System.out.printf("of these not acknowledged      %10d%n", unacknowledged);
+        System.out.printf("read but not acknowledged      %10d%n", unacknowledged);
         System.out.printf("duplicates                     %10d%n", duplicates);
         boolean group = consumers == 0 || members.report(load.sentByPartition());
         if (problems > 0 || !group) {
@@ -328,8 +332,7 @@ final class Chaos implements AutoCloseable {
             System.out.println("VERDICT: BROKEN, a broker ran out of memory");
             return false;
         } else {
-            System.out.println("VERDICT: nothing acknowledged was lost, changed or reordered"
-                    + (consumers > 0 ? "; all of it was handled, and nothing again that was committed" : ""));
+            System.out.println("VERDICT: nothing acknowledged was lost, changed or reordered" + (consumers > 0 ? "; all records were handled, and none again after its commit" : ""));
         }
         return problems == 0 && group;
     }
@@ -340,7 +343,7 @@ final class Chaos implements AutoCloseable {
         return sorted[(int) Math.ceil(share * sorted.length) - 1];
     }
 
-    /** How often brokers found that the cluster had removed them. */
+    /** Returns how many times a broker restarted because the cluster had removed it. */
     private long startedAgain() throws IOException {
         long count = 0;
         for (int broker = 1; broker <= BROKERS; broker++) {

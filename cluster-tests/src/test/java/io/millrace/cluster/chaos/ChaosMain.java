@@ -10,24 +10,13 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
 
-/** The command line of {@code bin/chaos}. Exit code 0: all is well; 1: it is not, and what is left is kept; 2: usage. */
+/**
+ * The command line of {@code bin/chaos}. The exit code is 0 if all checks passed, 1 if one failed (logs and data are
+ * then kept), and 2 for a usage error.
+ */
 final class ChaosMain {
     private static final String USAGE =
-            """
-            Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N]
-                   bin/chaos --failovers N [--rate N]
-
-            Three brokers as processes of their own, on loopback, under load. The first form kills them, stops them and cuts
-            their network by chance, 10 minutes long by default, and reads everything back. The second kills the leader of a
-            partition N times and measures how long nothing is acknowledged.
-
-              --seed N   decides which faults come when; printed at the start; default: by chance
-              --keep     keep logs and data although all is well
-              --consumers N
-                         so many processes of one group, over 12 partitions, that are killed, stopped and started as well;
-                         default: none, and 3 partitions
-              --rate N   records of 1 KiB a second, all producers together; default: 1000
-            """;
+            "Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N]\n" + "       bin/chaos --failovers N [--rate N]\n\n" + "Runs three broker processes on loopback, under load. The first form kills, pauses and\n" + "partitions them at random (for 10 minutes by default) and then verifies all records. The second\n" + "form kills a partition's leader N times and measures how long no record is acknowledged.\n\n" + "  --seed N       seed for the fault schedule, printed at the start (default: random)\n" + "  --keep         keep logs and data even if all checks pass\n" + "  --consumers N  also run, kill and restart N consumers of one group, on 12 partitions\n" + "                 (default: no consumers and 3 partitions)\n" + "  --rate N       total number of 1 KiB records per second (default: 1000)\n";
 
     private long millis = 600_000;
     private long seed = new Random().nextLong() & 0xFFFF_FFFFL;
@@ -38,7 +27,7 @@ final class ChaosMain {
 
     private ChaosMain() {}
 
-    /** For {@code bin/chaos}. */
+    /** The entry point of {@code bin/chaos}. */
     public static void main(String[] arguments) {
         int exit;
         try {
@@ -69,7 +58,7 @@ final class ChaosMain {
                 case "--rate" -> recordsPerSecond = Math.toIntExact(value);
                 case "--consumers" -> consumers = Math.toIntExact(value);
                 case "--failovers" -> failovers = Math.toIntExact(value);
-                default -> throw new IllegalArgumentException("'" + option + "' is not known");
+                default -> throw new IllegalArgumentException("unknown option '" + option + "'");
             }
         }
     }
@@ -107,8 +96,7 @@ final class ChaosMain {
     }
 
     private boolean chaos(Path directory) throws Exception {
-        System.out.println("seed " + seed + ", " + millis / 1_000 + " s; the same again: bin/chaos --seconds "
-                + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : ""));
+        System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds " + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : ""));
         int partitions = consumers > 0 ? 12 : 3;
         try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed)) {
             endWithThisProcess(run);
@@ -116,13 +104,13 @@ final class ChaosMain {
         }
     }
 
-    /** Also when somebody presses Ctrl-C: no broker is left behind. */
+    /** Registers a shutdown hook, so that no broker is left running after Ctrl-C. */
     private static void endWithThisProcess(AutoCloseable run) {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             try {
                 run.close();
             } catch (Exception e) {
-                System.out.println("cannot end what was started: " + e);
+                System.out.println("cannot stop the child processes: " + e);
             }
         }));
     }

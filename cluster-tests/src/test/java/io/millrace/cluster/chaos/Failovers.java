@@ -8,13 +8,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Kills a partition's leader again and again, and measures how long nothing is acknowledged. */
+/** A run that repeatedly kills a partition's leader and measures how long no record is acknowledged. */
 final class Failovers implements AutoCloseable {
     private static final int BROKERS = 3;
     private static final Duration WARM_UP = Duration.ofSeconds(15);
-    /** How long a dead leader stays dead: its start takes the processors that the others need. */
+    /** How long a killed leader stays down. Its restart would compete for CPU with the failover. */
     private static final Duration AWAY = Duration.ofSeconds(5);
-    /** In sync, under load: no further behind than what is on its way. */
+    /** The maximum lag of an in-sync replica under load, which covers the entries in flight. */
     private static final long LAG_ENTRIES_MAX = 200;
 
     private final ProcessCluster cluster;
@@ -23,7 +23,7 @@ final class Failovers implements AutoCloseable {
         this.cluster = new ProcessCluster(directory, BROKERS, id -> "");
     }
 
-    /** @return whether nothing was lost; the times are for the reader */
+    /** Runs the failovers and returns whether the audit passed. The timings are only printed. */
     boolean run(int kills, int recordsPerSecond) throws Exception {
         cluster.startAll();
         try (Load load = new Load(cluster.addresses(), 1, BROKERS)) {
@@ -38,20 +38,20 @@ final class Failovers implements AutoCloseable {
                 cluster.kill(leader);
                 int before = load.acknowledged();
                 Thread.sleep(AWAY.toMillis());
-                ProcessCluster.await("somebody leads", () -> load.acknowledged() > before + recordsPerSecond);
+                ProcessCluster.await("a new leader acknowledges records", () -> load.acknowledged() > before + recordsPerSecond);
                 gaps.add(load.longestGapMillis(killedNanos, System.nanoTime()));
                 cluster.start(leader);
                 cluster.awaitReady(leader);
                 awaitInSync();
                 withRestart.add(load.longestGapMillis(killedNanos, System.nanoTime()));
                 System.out.printf(
-                        "kill %2d of %d: broker %d led; longest gap %6.0f ms, until it was in sync again %6.0f ms%n",
+                        "kill %2d of %d: leader %d; longest gap %6.0f ms, including its recovery %6.0f ms%n",
                         kill, kills, leader, gaps.get(kill - 1), withRestart.get(kill - 1));
             }
             load.end();
             Audit.Findings found = load.audit(0);
             print("longest gap without an acknowledgement", gaps);
-            print("the same until the killed broker was in sync", withRestart);
+            print("longest gap until the killed broker is in sync", withRestart);
             System.out.printf("acknowledged %d, duplicates %d%n", load.acknowledged(), found.duplicates());
             found.problems().forEach(System.out::println);
             System.out.println(
@@ -90,7 +90,7 @@ final class Failovers implements AutoCloseable {
         for (JsonNode peer : page.path("peers")) {
             boolean follows =
                     !peer.path("probing").asBoolean() && peer.path("lagEntries").asLong() <= LAG_ENTRIES_MAX;
-            close += follows && peer.path("awaitedMillis").asLong() < 1_000 ? 1 : 0;
+            close += follows && peer.path("responseWaitMillis").asLong() < 1_000 ? 1 : 0;
         }
         return page.path("leader").isInt() && close == BROKERS - 1;
     }

@@ -3,21 +3,22 @@ package io.millrace.cluster.chaos;
 import java.util.List;
 
 /**
- * Something bad that lasts for a while.
+ * A fault with a start time and a duration.
  *
- * @param beginMillis since the beginning of the run
- * @param brokers KILL, PAUSE: the one it happens to. PARTITION, ONE_WAY: those cut off from all others
- * @param breaksConnections whether a healed link forgets what was on its way, as after a reset, or delivers it late
+ * @param beginMillis the time since the start of the run
+ * @param brokers the affected broker for KILL and PAUSE; the brokers isolated from all others for PARTITION and ONE_WAY
+ * @param breaksConnections whether healing resets the connections and drops data in flight, instead of delivering it
+ *     late
  */
 record Fault(Kind kind, long beginMillis, long lastsMillis, List<Integer> brokers, boolean breaksConnections) {
     enum Kind {
-        /** {@code kill -9}; started again when it is over. */
+        /** SIGKILL, followed by a restart when the fault ends. */
         KILL,
-        /** SIGSTOP, and SIGCONT when it is over. */
+        /** SIGSTOP, followed by SIGCONT when the fault ends. */
         PAUSE,
-        /** Cut off in both directions. */
+        /** A network partition in both directions. */
         PARTITION,
-        /** Hears the others, and is not heard. */
+        /** A partition that blocks only the connections opened by the affected brokers. */
         ONE_WAY
     }
 
@@ -32,6 +33,6 @@ record Fault(Kind kind, long beginMillis, long lastsMillis, List<Integer> broker
     @Override
     public String toString() {
         return kind + " broker " + broker() + " for " + lastsMillis + " ms"
-                + (breaksConnections ? ", connections broken at the end" : "");
+                + (breaksConnections ? ", connections reset at the end" : "");
     }
 }

@@ -5,7 +5,10 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 
-/** All faults of a run, from one seed. They may overlap: for moments there is no majority, and nothing is acknowledged. */
+/**
+ * Generates all faults of a run from one seed. Faults may overlap, so at times there is no quorum and nothing is
+ * acknowledged.
+ */
 final class FaultPlan {
     private static final long FIRST_MILLIS = 3_000;
     private static final long DISTANCE_MILLIS_MIN = 2_000;
@@ -16,8 +19,10 @@ final class FaultPlan {
     private FaultPlan() {}
 
     /**
-     * @param millis the length of the run; every fault is over by then
-     * @return in the order of their beginnings
+     * Generates a plan.
+     *
+     * @param millis the length of the run, by which all faults have ended
+     * @return the faults in order of their start
      */
     static List<Fault> of(long seed, int brokers, long millis) {
         Random random = new Random(seed);
@@ -25,7 +30,7 @@ final class FaultPlan {
         List<Fault.Kind> kinds = new ArrayList<>();
         long at = FIRST_MILLIS;
         while (true) {
-            if (kinds.isEmpty()) { // each kind comes before any comes again
+            if (kinds.isEmpty()) { // use every kind once before repeating any
                 kinds.addAll(List.of(Fault.Kind.values()));
                 Collections.shuffle(kinds, random);
             }

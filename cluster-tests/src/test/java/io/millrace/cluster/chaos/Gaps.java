@@ -3,9 +3,9 @@ package io.millrace.cluster.chaos;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The times in which nothing was acknowledged, of one producer. Times are those of {@link System#nanoTime}. */
+/** The periods in which one producer received no acknowledgment. Times come from {@link System#nanoTime}. */
 final class Gaps {
-    /** Shorter ones are of no interest, and many. */
+    /** Shorter gaps are frequent and are not recorded. */
     private static final long NANOS_MIN = 20_000_000;
 
     record Gap(long fromNanos, long untilNanos) {
@@ -21,7 +21,7 @@ final class Gaps {
     private final List<Gap> gaps = new ArrayList<>();
     private long lastNanos;
 
-    /** Counting begins now. */
+    /** Starts measuring. */
     synchronized void begin(long nowNanos) {
         lastNanos = nowNanos;
     }
@@ -33,14 +33,14 @@ final class Gaps {
         lastNanos = Math.max(lastNanos, nowNanos);
     }
 
-    /** Those of at least so many ms that overlap with a time. */
+    /** Returns the gaps of at least the given length that overlap the interval. */
     synchronized List<Gap> atLeast(double millis, long beginNanos, long endNanos) {
         return gaps.stream()
                 .filter(gap -> gap.millis() >= millis && gap.overlaps(beginNanos, endNanos))
                 .toList();
     }
 
-    /** The longest that overlaps with a time, in ms; 0 if there is none of interest. */
+    /** Returns the length in ms of the longest gap that overlaps the interval, or 0 if none was recorded. */
     synchronized double longestMillis(long beginNanos, long endNanos) {
         return gaps.stream()
                 .filter(gap -> gap.overlaps(beginNanos, endNanos))

@@ -9,27 +9,27 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * Compares what the members of a group wrote down with what producers sent. All members are on one machine, whose monotonic clock
- * orders what they did.
+ * Compares the event logs of a group's members with what the producers sent. All members run on one machine, so its
+ * monotonic clock orders their events.
  */
 final class GroupAudit {
     private static final int EXAMPLES_MAX = 10;
 
-    /** What a member does. */
+    /** The type of an event. */
     enum Kind {
-        /** It has been given the partition. */
+        /** The partition was assigned to the member. */
         BEGAN,
-        /** A record, with its number; written before it is handled any further. */
+        /** The member received a record. The event is logged before any further processing. */
         HANDLED,
-        /** Everything before the offset, and knows so. */
+        /** The member's commit of this offset was confirmed. */
         COMMITTED,
-        /** It has let go of the partition, and committed what it has handled. */
+        /** The member committed its progress and released the partition. */
         RELEASED,
-        /** It had to let go of the partition, or could not commit. */
+        /** The member lost the partition, or its final commit failed. */
         LOST
     }
 
-    /** A line of a member's log. */
+    /** One line of a member's event log. */
     record Event(Kind kind, long nanos, int partition, long offset, long number) {
         static final long NONE = -1;
 
@@ -49,16 +49,18 @@ final class GroupAudit {
     }
 
     /**
-     * @param handled records, each once
-     * @param again how often a record was handled that had been before: allowed, if nobody knew
-     * @param missed acknowledged, and handled by nobody
-     * @param changed not what was sent, or not where it was acknowledged
-     * @param disordered records that did not follow the one before, with the same owner
-     * @param committedAgain records that were handled again although a commit beyond them had succeeded
-     * @param commits that succeeded
-     * @param released partitions that were handed over in order
-     * @param lost partitions that were not
-     * @param problems examples, in words; empty if all is well
+     * The result of a group audit.
+     *
+     * @param handled the number of distinct records handled
+     * @param again the number of redeliveries, which are allowed for uncommitted records
+     * @param missed acknowledged records that no member handled
+     * @param changed records that differ from what was sent, or are not at their acknowledged offset
+     * @param disordered records that did not directly follow the previous one within an assignment
+     * @param committedAgain records that were handled again after a later offset had been committed
+     * @param commits the number of successful commits
+     * @param released the number of partitions that were released cleanly
+     * @param lost the number of partitions that were not
+     * @param problems example descriptions; empty if there are no problems
      */
     record Findings(
             int handled,
@@ -89,8 +91,10 @@ final class GroupAudit {
     }
 
     /**
-     * @param sent by partition
-     * @param members what each process wrote down, in order
+     * Audits a group.
+     *
+     * @param sent the sent records by partition
+     * @param members the events of each process, in order
      */
     static Findings of(List<Sent> sent, List<List<Event>> members) {
         GroupAudit audit = new GroupAudit(sent);
@@ -113,7 +117,7 @@ final class GroupAudit {
                 List.copyOf(audit.problems));
     }
 
-    /** How many records were acknowledged and not handled, or not yet. */
+    /** Returns the number of acknowledged records that have not been handled yet. */
     static int missing(List<Sent> sent, List<List<Event>> members) {
         GroupAudit audit = new GroupAudit(sent);
         members.forEach(audit::follow);
@@ -147,8 +151,7 @@ final class GroupAudit {
         OptionalLong acknowledged = ours ? values.offsetOf((int) event.number()) : OptionalLong.empty();
         if (!ours || (acknowledged.isPresent() && acknowledged.getAsLong() != event.offset())) {
             changed++;
-            problem("the record at offset " + event.offset() + " of partition " + event.partition()
-                    + " is not the one that was acknowledged there");
+            problem("the record at offset " + event.offset() + " of partition " + event.partition() + " differs from the acknowledged one");
         }
         lines++;
         handled.get(event.partition()).set((int) event.offset());
@@ -162,7 +165,7 @@ final class GroupAudit {
                 OptionalLong offset = values.offsetOf(number);
                 if (offset.isPresent() && !handled.get(partition).get((int) offset.getAsLong())) {
                     missed++;
-                    problem("nobody has handled offset " + offset.getAsLong() + " of partition " + partition);
+                    problem("no member handled offset " + offset.getAsLong() + " of partition " + partition);
                 }
             }
         }

@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** That a group cannot look well when it is not. */
+/** Checks that the group audit detects every kind of failure. */
 class GroupAuditTest {
     private final Sent sent = new Sent(0);
     private final List<Event> first = new ArrayList<>();
@@ -43,7 +43,7 @@ class GroupAuditTest {
     }
 
     @Test
-    void aHandOverWhereNothingIsDoneTwiceIsWell() {
+    void cleanRebalanceWithoutRedeliveryPasses() {
         began(first);
         handled(first, 0, 1);
         released(first, 2);
@@ -54,7 +54,7 @@ class GroupAuditTest {
     }
 
     @Test
-    void whatWasNotCommittedMayBeHandledAgain() {
+    void uncommittedRecordsMayBeRedelivered() {
         began(first);
         handled(first, 0, 1);
         began(second);
@@ -64,7 +64,7 @@ class GroupAuditTest {
     }
 
     @Test
-    void whatIsHandledAgainAfterItsCommitIsFound() {
+    void detectsRedeliveryAfterCommit() {
         began(first);
         handled(first, 0, 1);
         released(first, 2);
@@ -75,7 +75,7 @@ class GroupAuditTest {
     }
 
     @Test
-    void whatIsCommittedBeforeItIsHandledAndThenNotHandledIsFound() {
+    void detectsRecordCommittedButNeverHandled() {
         began(first);
         handled(first, 0);
         released(first, 2);
@@ -87,7 +87,7 @@ class GroupAuditTest {
     }
 
     @Test
-    void anOwnerThatSkipsOrGoesBackIsFound() {
+    void detectsOwnerThatSkipsOrRewinds() {
         began(first);
         handled(first, 0, 2, 1, 3);
         assertThat(found().disordered()).isEqualTo(3);
@@ -95,7 +95,7 @@ class GroupAuditTest {
     }
 
     @Test
-    void whoeverIsGivenAPartitionAgainMayBeginElsewhere() {
+    void reassignedPartitionMayResumeAtAnotherOffset() {
         began(first);
         handled(first, 0, 1, 2);
         began(first);
@@ -104,7 +104,7 @@ class GroupAuditTest {
     }
 
     @Test
-    void aRecordThatIsNotTheOneThatWasSentIsFound() {
+    void detectsChangedRecord() {
         began(first);
         handled(first, 0, 1, 2);
         first.add(new Event(Kind.HANDLED, nanos++, 0, 3, Event.NONE));
@@ -113,7 +113,7 @@ class GroupAuditTest {
     }
 
     @Test
-    void aLineSaysAllOfAnEvent() {
+    void eventRoundTripsThroughLine() {
         Event event = new Event(Kind.HANDLED, 17, 3, 4, 5);
         assertThat(Event.parse(event.line())).isEqualTo(event);
     }

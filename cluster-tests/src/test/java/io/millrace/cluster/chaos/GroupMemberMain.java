@@ -29,9 +29,9 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A process that consumes in a group, and writes down what it does, each line before it goes on. It commits by itself every second and
- * when partitions are revoked, as the defaults do; and again by hand, so that it knows of commits that succeeded. SIGTERM lets it leave
- * in order.
+ * A consumer process that logs each event before it continues. It auto-commits every second and on revocation, as the
+ * defaults do. It also commits explicitly, so that it can log successful commits. On SIGTERM, it leaves the group
+ * gracefully.
  */
 final class GroupMemberMain {
     static final Duration SESSION = Duration.ofSeconds(10);
@@ -46,7 +46,11 @@ final class GroupMemberMain {
         this.log = log;
     }
 
-    /** @param arguments brokers, topic, group, and the file to write to */
+    /**
+     * Runs the consumer.
+     *
+     * @param arguments the bootstrap addresses, the topic, the group and the event log file
+     */
     public static void main(String[] arguments) throws Exception {
         try (OutputStream log = Files.newOutputStream(Path.of(arguments[3]))) {
             new GroupMemberMain(log).run(arguments[0], arguments[1], arguments[2]);
@@ -130,7 +134,7 @@ final class GroupMemberMain {
                 committed(handled);
                 tell(Kind.RELEASED, partitions);
             } catch (MillraceException e) {
-                tell(Kind.LOST, partitions); // others will handle some of it again
+                tell(Kind.LOST, partitions); // other members will handle some records again
             }
             next.keySet().removeAll(partitions);
         }

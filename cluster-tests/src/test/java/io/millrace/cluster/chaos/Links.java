@@ -13,12 +13,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The network between brokers 1 to n: before each port of a broker stands a proxy, to which the others connect. A link is what
- * one broker says to another; each can be cut by itself.
+ * A simulated network between brokers 1 to n. Each broker port has a proxy to which the other brokers connect. A link
+ * consists of the connections from one broker to another, and each link can be cut separately.
  *
- * <p>A broker says who it is by the loopback address that it connects from ({@link #hostOf}), which Linux gives without
- * asking. While a link is cut its connections stay, and nothing passes, as on a network that drops packets. What was on its
- * way arrives late when it is healed, or never, if its connections are broken.
+ * <p>The proxy identifies a broker by its source loopback address ({@link #hostOf}), which Linux provides without
+ * configuration. While a link is cut, its connections stay open but carry no data, as on a network that drops packets.
+ * When it is healed, pending data is delivered late, or dropped if the connections are reset.
  */
 final class Links implements Closeable {
     private static final int HOST_BASE = 10;
@@ -28,7 +28,11 @@ final class Links implements Closeable {
     private final Link[][] links;
     private volatile boolean closed;
 
-    /** @param targetPorts where the brokers listen, beginning with broker 1's */
+    /**
+     * Opens one proxy port per broker.
+     *
+     * @param targetPorts the ports on which the brokers listen, starting with broker 1
+     */
     Links(int... targetPorts) throws IOException {
         int size = targetPorts.length;
         links = new Link[size][size];
@@ -42,7 +46,11 @@ final class Links implements Closeable {
         }
     }
 
-    /** A door to another port of a broker, which stands before the same links. @return where the others reach it */
+    /**
+     * Opens a proxy for another port of a broker. It uses the same links.
+     *
+     * @return the port to which other brokers connect
+     */
     int open(int broker, int targetPort) throws IOException {
         ServerSocket door = new ServerSocket(0, 128, InetAddress.getLoopbackAddress());
         doors.add(door);
@@ -50,12 +58,12 @@ final class Links implements Closeable {
         return door.getLocalPort();
     }
 
-    /** The address that a broker must connect from. */
+    /** Returns the source address from which a broker must connect. */
     static String hostOf(int broker) {
         return "127.0.0." + (HOST_BASE + broker);
     }
 
-    /** Where the others reach a broker. */
+    /** Returns the first proxy port of a broker. */
     int portOf(int broker) {
         return doors.get(broker - 1).getLocalPort();
     }
@@ -79,7 +87,7 @@ final class Links implements Closeable {
                 byte[] address = caller.getInetAddress().getAddress();
                 int from = address[address.length - 1] - HOST_BASE;
                 if (from < 1 || from > links.length) {
-                    caller.close(); // not a broker of ours
+                    caller.close(); // not one of our brokers
                     continue;
                 }
                 daemon("link-" + from + "-" + to, () -> connect(link(from, to), caller, targetPort));
@@ -102,7 +110,7 @@ final class Links implements Closeable {
             daemon("back", () -> pump(link, target, caller));
             pump(link, caller, target);
         } catch (IOException | InterruptedException e) {
-            link.broken(caller, target); // nobody listens there: the caller sees its connection end
+            link.broken(caller, target); // the target is not listening, so close the caller's connection
         }
     }
 
@@ -116,7 +124,7 @@ final class Links implements Closeable {
                 out.write(piece, 0, read);
             }
         } catch (IOException | InterruptedException e) {
-            // As good as the end.
+            // Treated as end of stream.
         } finally {
             link.broken(source, sink);
         }
@@ -141,10 +149,10 @@ final class Links implements Closeable {
         }
     }
 
-    /** One direction between two brokers, with the connections that carry it. */
+    /** The connections from one broker to another. */
     private static final class Link {
         private final List<Socket> sockets = new ArrayList<>();
-        /** More than one fault may cut the same link. */
+        /** The number of active faults that cut this link. */
         private int cuts;
 
         synchronized void cut() {
@@ -182,7 +190,7 @@ final class Links implements Closeable {
             try {
                 socket.close();
             } catch (IOException e) {
-                // It is gone in any case.
+                // The socket is unusable either way.
             }
         }
     }

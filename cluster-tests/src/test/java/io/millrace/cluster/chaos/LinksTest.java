@@ -32,7 +32,7 @@ class LinksTest {
     }
 
     @Test
-    void aCutLinkHoldsBackWhatIsSaidAndOnlyOnThatLink() throws IOException {
+    void cutDelaysDataOnThatLinkOnly() throws IOException {
         try (Socket first = connectToSecondAs(1);
                 Socket firstAtSecond = second.accept();
                 Socket third = connectToSecondAs(3);
@@ -54,7 +54,7 @@ class LinksTest {
     }
 
     @Test
-    void aConnectionThatIsBrokenWhenItsLinkIsHealedEnds() throws IOException {
+    void healingWithResetClosesConnection() throws IOException {
         try (Socket first = connectToSecondAs(1);
                 Socket firstAtSecond = second.accept()) {
             links.cut(1, 2);
@@ -65,7 +65,7 @@ class LinksTest {
     }
 
     @Test
-    void aConnectionToABrokerThatIsDownEnds() throws IOException {
+    void connectionToStoppedBrokerIsClosed() throws IOException {
         second.close();
         try (Socket first = connectToSecondAs(1)) {
             assertThat(first.getInputStream().read()).isEqualTo(-1);

@@ -16,7 +16,10 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.locks.LockSupport;
 
-/** A topic and its producers, one a partition, each at a steady pace; then the same topic read back. */
+/**
+ * A workload with one topic and one producer per partition, each sending at a steady rate. It can read the topic back
+ * for an audit.
+ */
 final class Load implements AutoCloseable {
     private static final String TOPIC = "chaos";
     private static final long NANOS_A_SECOND = 1_000_000_000;
@@ -28,7 +31,7 @@ final class Load implements AutoCloseable {
     private final Map<String, Integer> failures = new TreeMap<>();
     private volatile boolean stopping;
 
-    /** Makes the topic. */
+    /** Creates the topic. */
     Load(List<String> addresses, int partitions, int replicationFactor) {
         client = MillraceClient.builder().bootstrap(String.join(",", addresses)).build();
         client.admin().createTopic(TOPIC, partitions, replicationFactor);
@@ -46,7 +49,11 @@ final class Load implements AutoCloseable {
         return sent.size();
     }
 
-    /** @param recordsPerSecond by all producers together */
+    /**
+     * Starts the producers.
+     *
+     * @param recordsPerSecond the total rate of all producers
+     */
     void begin(int recordsPerSecond) {
         for (int partition = 0; partition < partitions(); partition++) {
             int own = partition;
@@ -76,7 +83,7 @@ final class Load implements AutoCloseable {
                                 failed(failure);
                             }
                         });
-                // After an outage at the old pace: what was missed is not made up for.
+                // After an outage, resume at the normal rate without catching up.
                 due = Math.max(due + intervalNanos, System.nanoTime() - intervalNanos);
             }
         }
@@ -92,7 +99,7 @@ final class Load implements AutoCloseable {
         }
     }
 
-    /** Records that were given up, by reason. */
+    /** Returns the number of failed sends by reason. */
     Map<String, Integer> failures() {
         synchronized (failures) {
             return new TreeMap<>(failures);
@@ -107,17 +114,17 @@ final class Load implements AutoCloseable {
         return sent.stream().mapToInt(Sent::acknowledged).sum();
     }
 
-    /** What was sent to each partition. */
+    /** Returns the records sent to each partition. */
     List<Sent> sentByPartition() {
         return List.copyOf(sent);
     }
 
-    /** Of each partition. */
+    /** Returns the number of acknowledged records of each partition. */
     List<Integer> acknowledgedByPartition() {
         return sent.stream().map(Sent::acknowledged).toList();
     }
 
-    /** Waits until each partition has acknowledged so many more records than now. */
+    /** Waits until each partition has acknowledged the given number of additional records. */
     void awaitAcknowledged(int more) {
         List<Integer> before = acknowledgedByPartition();
         ProcessCluster.await("each partition acknowledges records", () -> {
@@ -131,7 +138,7 @@ final class Load implements AutoCloseable {
         });
     }
 
-    /** The longest time within these in which some partition acknowledged nothing, in ms. */
+    /** Returns the longest gap in ms, over all partitions, that overlaps the interval. */
     double longestGapMillis(long beginNanos, long endNanos) {
         return gaps.stream()
                 .mapToDouble(each -> each.longestMillis(beginNanos, endNanos))
@@ -139,7 +146,7 @@ final class Load implements AutoCloseable {
                 .orElse(0);
     }
 
-    /** Times in which a partition acknowledged nothing, by partition. */
+    /** Returns the gaps of at least the given length, by partition. */
     Map<Integer, List<Gaps.Gap>> gapsAtLeast(double millis, long beginNanos, long endNanos) {
         Map<Integer, List<Gaps.Gap>> found = new TreeMap<>();
         for (int partition = 0; partition < partitions(); partition++) {
@@ -148,7 +155,7 @@ final class Load implements AutoCloseable {
         return found;
     }
 
-    /** Sends no more, and waits until all that was sent is acknowledged or given up. */
+    /** Stops sending, and waits until every send has been acknowledged or has failed. */
     void end() throws InterruptedException {
         stopping = true;
         for (Thread thread : threads) {
@@ -156,7 +163,7 @@ final class Load implements AutoCloseable {
         }
     }
 
-    /** When sending has ended: that no record was given up, lost, written twice or out of its order. */
+    /** Asserts that no record failed or was lost, duplicated or reordered. Call this after sending has stopped. */
     void assertAllIsWell() {
         assertThat(failures()).isEmpty();
         for (int partition = 0; partition < partitions(); partition++) {
@@ -165,7 +172,7 @@ final class Load implements AutoCloseable {
         }
     }
 
-    /** Reads a partition from its first record to its last. */
+    /** Reads and audits all records of a partition. */
     Audit.Findings audit(int partition) {
         Audit audit = new Audit(sent.get(partition));
         PartitionReader reader = client.reader(TOPIC, partition);

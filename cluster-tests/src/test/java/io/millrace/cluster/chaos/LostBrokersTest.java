@@ -26,9 +26,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The life of one cluster of four, of which one to three vote on metadata. One is drained, stopped and given up, while the broker
- * that the controller runs on is killed in the middle of that; one is lost for good; then the majority of the metadata, and at last all
- * brokers but one. Records are written all the time but in the end.
+ * A scenario on a cluster of four brokers, of which 1 to 3 are metadata voters. One broker is drained, stopped and
+ * decommissioned, and the controller's broker is killed during the drain. Then a broker is lost permanently, then the
+ * metadata quorum, and finally all brokers but one. Records are produced throughout, except in the last phase.
  */
 @Tag("slow")
 class LostBrokersTest {
@@ -41,7 +41,7 @@ class LostBrokersTest {
     private long phaseNanos = System.nanoTime();
 
     @Test
-    void plansAreFinishedReplicasReplacedAndNothingAcknowledgedIsLost(@TempDir Path directory) throws Exception {
+    void clusterSurvivesDrainBrokerLossAndQuorumLossWithoutLosingRecords(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 4, LostBrokersTest::configuration)) {
             // The controller runs on the oldest member, and this test needs it on one of the first three.
             cluster.startAll(List.of(1, 2, 3));
@@ -62,7 +62,7 @@ class LostBrokersTest {
                 assertThat(produceAlone(cluster, "acknowledged\n").exitCode()).isZero();
                 cluster.start(DRAINED);
                 cluster.awaitReady(DRAINED);
-                told("going, and coming back");
+                told("decommission and rejoin");
 
                 int lost = 1 + 2 + 3 - ruling - first;
                 theReplicasOfALostBrokerAreMadeAnew(cluster, admin, lost);
@@ -76,7 +76,7 @@ class LostBrokersTest {
 
                 cluster.kill(DRAINED);
                 aLeaderAloneAcknowledgesNothing(cluster);
-                told("one alone");
+                told("single broker");
                 for (int broker : List.of(lost, first, DRAINED)) {
                     cluster.start(broker);
                 }
@@ -87,34 +87,35 @@ class LostBrokersTest {
                 cluster.awaitLeader("alone", 0);
                 ProcessCluster.Result read = cluster.run("consume", "alone", "--from-beginning", "--until-end");
                 assertThat(read.exitCode()).as(read.err()).isZero();
-                // What was not acknowledged may be there, since its leader may have written it; what was, must be.
+                // The unacknowledged record may be present, because the leader may have written it. The acknowledged
+                // one must be.
                 assertThat(read.out()).isIn("acknowledged\n", "acknowledged\nnot acknowledged\n");
                 ProcessCluster.await(
-                        "the one that was replaced has nothing of it left",
+                        "the replaced broker has deleted its replicas",
                         () -> cluster.replicaDirectories(lost, Load.topic()) == 0);
                 load.assertAllIsWell();
-                told("the end");
+                told("recovery");
             }
         }
     }
 
     private static String configuration(int broker) {
-        return "millrace { cluster.metadata-voters = [1, 2, 3], moves-per-broker = 1 }";
+        return "millrace { cluster.metadata-voters = [1, 2, 3], reassignment.max-per-broker = 1 }";
     }
 
     private static MillraceClient connect(List<String> addresses) {
         return MillraceClient.builder().bootstrap(String.join(",", addresses)).build();
     }
 
-    /** And the one that it ran on is back before its own replicas would have been replaced. */
+    /** Kills the controller during a drain. Its broker returns before its own replicas would be replaced. */
     private static int aDrainIsFinishedByTheNextController(ProcessCluster cluster, Admin admin, int first, Path output)
             throws Exception {
         assertThat(listed(admin, DRAINED).replicas())
-                .as("moves, of which one is done at a time")
+                .as("the replicas to reassign, one at a time")
                 .isGreaterThan(2);
         Process drain = cluster.spawn(output, "broker", "drain", "" + DRAINED);
         ProcessCluster.await(
-                "a move is under way", () -> !admin.listReassignments().isEmpty());
+                "a reassignment is in progress", () -> !admin.listReassignments().isEmpty());
         cluster.kill(first);
         cluster.start(first);
         cluster.awaitReady(first);
@@ -127,7 +128,7 @@ class LostBrokersTest {
         int next = cluster.awaitController();
         assertThat(next).isNotEqualTo(first);
         assertThat(decisions(cluster, next))
-                .as("what the next controller did")
+                .as("the decisions of the new controller")
                 .contains("broker " + DRAINED + " is drained")
                 .doesNotContain("lost");
         return next;
@@ -138,7 +139,7 @@ class LostBrokersTest {
         assertThat(admin.listReassignments()).isEmpty();
         assertThat(listed(admin, DRAINED).leaders()).isZero();
         ProcessCluster.await(
-                "its files are gone", () -> cluster.replicaDirectories(DRAINED, Load.topic(), "__groups") == 0);
+                "the drained broker's files are deleted", () -> cluster.replicaDirectories(DRAINED, Load.topic(), "__groups") == 0);
         assertThat(cluster.stop(DRAINED)).isZero();
         assertThat(cluster.run("broker", "decommission", "" + DRAINED).out()).contains("broker 4 is gone");
         assertThat(admin.listBrokers()).extracting(BrokerListing::id).containsExactly(1, 2, 3);
@@ -150,19 +151,22 @@ class LostBrokersTest {
                 .orElseThrow();
     }
 
-    /** On the only broker that has none of them; all at once, and soon, by settings that are changed now. */
+    /**
+     * Kills a broker and checks that its replicas are recreated on the only empty broker. The settings are first
+     * changed so that all reassignments start soon and together.
+     */
     private static void theReplicasOfALostBrokerAreMadeAnew(ProcessCluster cluster, Admin admin, int lost)
             throws Exception {
         int replicas = listed(admin, lost).replicas();
         assertThat(replicas).isGreaterThanOrEqualTo(PARTITIONS);
         ProcessCluster.Result set =
-                cluster.run("broker", "config", "set", "--all", "replica-replacement-delay=1s", "moves-per-broker=10");
+                cluster.run("broker", "config", "set", "--all", "replica-replacement-delay=1s", "reassignment.max-per-broker=10");
         assertThat(set.exitCode()).as(set.err()).isZero();
         cluster.kill(lost);
         ProcessCluster.await("replicas are replaced", () -> admin.listReassignments().stream()
-                .anyMatch(move -> move.cause() == PartitionReassignment.Cause.LOSS));
+                .anyMatch(move -> move.cause() == PartitionReassignment.Cause.BROKER_LOST));
         ProcessCluster.await(
-                "broker " + lost + " is to have nothing",
+                "broker " + lost + " has no replicas",
                 () -> listed(admin, lost).replicas() == 0
                         && admin.listReassignments().isEmpty());
         assertThat(listed(admin, DRAINED).replicas()).isEqualTo(replicas);
@@ -173,7 +177,7 @@ class LostBrokersTest {
         admin.alterBrokerConfig(OptionalInt.empty(), Map.of(), List.of("replica-replacement-delay"));
     }
 
-    /** Every partition has two of three replicas left; of two metadata voters, one is. */
+    /** Every partition keeps two of its three replicas, but only one of the two metadata voters remains. */
     private static void withoutMetadataQuorumAllGoesOnButChanges(
             ProcessCluster cluster, Load load, int ruling, int second) throws Exception {
         ProcessCluster.Result removed = cluster.administer("cluster", "voters", "remove", "" + DRAINED);
@@ -206,13 +210,13 @@ class LostBrokersTest {
                 }
             }
             for (CompletableFuture<MillraceException> refusal : refusals) {
-                // Unknown it is for what the leader of the metadata had in its log when it found itself alone.
-                // There is no answer where the client's time is over a moment before it comes.
+                // The outcome is unknown if the metadata leader had already appended the request when it lost its
+                // quorum. There is no response if the client times out just before it arrives.
                 assertThat(refusal.join().reason())
                         .isIn(
                                 FailureReason.CONTROLLER_UNAVAILABLE,
                                 FailureReason.OUTCOME_UNKNOWN,
-                                FailureReason.NO_ANSWER);
+                                FailureReason.NO_RESPONSE);
             }
         }
     }
@@ -238,7 +242,7 @@ class LostBrokersTest {
     private static void aLeaderAloneAcknowledgesNothing(ProcessCluster cluster) throws Exception {
         ProcessCluster.Result refused = produceAlone(cluster, "not acknowledged\n");
         assertThat(refused.exitCode()).isEqualTo(1);
-        // Why, depends on the moment: no leader, or an unknown outcome.
+        // The reason depends on timing: either there is no leader, or the outcome is unknown.
         assertThat(refused.err())
                 .contains("0 records acknowledged", "1 record not acknowledged", "line 1 was not acknowledged: ");
     }

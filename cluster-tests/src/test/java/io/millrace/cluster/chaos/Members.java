@@ -11,7 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** The members of one group, each a process of its own, of which now and then one is killed or stopped, and another takes its place. */
+/**
+ * The members of one consumer group, each in its own process. From time to time, one is killed or stopped and later
+ * replaced.
+ */
 final class Members implements AutoCloseable {
     private static final String GROUP = "chaos";
     private static final long FIRST_MILLIS = 5_000;
@@ -19,7 +22,7 @@ final class Members implements AutoCloseable {
     private static final long DISTANCE_MILLIS_MAX = 9_000;
     private static final long AWAY_MILLIS_MAX = 5_000;
 
-    /** One place in the group, and who has it. */
+    /** A slot in the group and its current process. */
     private static final class Place {
         Process process;
         long backAtMillis = Long.MAX_VALUE;
@@ -40,14 +43,18 @@ final class Members implements AutoCloseable {
     private int stops;
     private int endedThemselves;
 
-    /** @param seed decides who goes when, and how */
+    /**
+     * Creates the group without starting it.
+     *
+     * @param seed determines which members are killed or stopped, and when
+     */
     Members(Path directory, List<String> brokers, long seed) {
         this.directory = directory;
         this.brokers = brokers;
         this.random = new Random(seed);
     }
 
-    /** Waits until all partitions have an owner, so that faults do not come before there is anything to disturb. */
+    /** Starts the members and waits until every partition has an owner, so that faults hit a running group. */
     void start(int count, int partitions) throws IOException {
         for (int i = 0; i < count; i++) {
             places.add(new Place(spawn()));
@@ -88,10 +95,10 @@ final class Members implements AutoCloseable {
     }
 
     /**
-     * Does what is due.
+     * Restarts members and injects faults as scheduled.
      *
-     * @param faults whether somebody may go
-     * @return what was done, in words; empty if nothing was
+     * @param faults whether members may be killed or stopped
+     * @return descriptions of the actions taken
      */
     List<String> supervise(long elapsedMillis, boolean faults) throws IOException {
         List<String> done = new ArrayList<>();
@@ -101,7 +108,7 @@ final class Members implements AutoCloseable {
                 place.process = spawn();
             } else if (place.backAtMillis == Long.MAX_VALUE && !place.process.isAlive()) {
                 endedThemselves++;
-                done.add("a consumer has ended by itself, with exit code " + place.process.exitValue());
+                done.add("a consumer exited unexpectedly with exit code " + place.process.exitValue());
                 place.backAtMillis = elapsedMillis;
             }
         }
@@ -120,14 +127,18 @@ final class Members implements AutoCloseable {
                     place.process.destroyForcibly();
                 } else {
                     stops++;
-                    place.process.destroy(); // it leaves, and another may join before it has
+                    // it leaves gracefully, and its replacement may join before it has finished
+                    place.process.destroy();
                 }
             }
         }
         return done;
     }
 
-    /** Waits until all that was acknowledged is handled, and not for ever: the report tells what is missing. */
+    /**
+     * Waits until all acknowledged records are handled. A timeout is not an error here, because the report lists what
+     * is missing.
+     */
     void awaitAll(List<Sent> sent) {
         try {
             ProcessCluster.await("the group has handled everything", () -> GroupAudit.missing(sent, events()) == 0);
@@ -140,7 +151,7 @@ final class Members implements AutoCloseable {
         return logs.stream().map(Members::eventsIn).toList();
     }
 
-    /** Whole lines only: a process that was killed may have been in the middle of one. */
+    /** Parses only complete lines, because a killed process may have left a partial one. */
     private static List<Event> eventsIn(Path log) {
         try {
             String text = Files.readString(log, StandardCharsets.UTF_8);
@@ -153,24 +164,24 @@ final class Members implements AutoCloseable {
         }
     }
 
-    /** @return whether all is well */
+    /** Prints the audit results and returns whether the audit passed. */
     boolean report(List<Sent> sent) {
         GroupAudit.Findings found = GroupAudit.of(sent, events());
         System.out.printf("consumers: killed, stopped         %6d %6d%n", kills, stops);
-        System.out.printf("consumers: ended by themselves     %6d%n", endedThemselves);
-        System.out.printf("consumers: handed over in order    %6d%n", found.released());
-        System.out.printf("consumers: lost without a word     %6d%n", found.lost());
-        System.out.printf("commits that succeeded         %10d%n", found.commits());
+        System.out.printf("consumers: unexpected exits        %6d%n", endedThemselves);
+        System.out.printf("partitions released cleanly        %6d%n", found.released());
+        System.out.printf("partitions lost                    %6d%n", found.lost());
+        System.out.printf("successful commits             %10d%n", found.commits());
         System.out.printf("handled                        %10d%n", found.handled());
-        System.out.printf("handled again                  %10d%n", found.again());
-        System.out.printf("handled again though committed %10d%n", found.committedAgain());
-        System.out.printf("acknowledged and not handled   %10d%n", found.missed());
+        System.out.printf("redelivered                    %10d%n", found.again());
+        System.out.printf("redelivered after commit       %10d%n", found.committedAgain());
+        System.out.printf("acknowledged but not handled   %10d%n", found.missed());
         System.out.printf("changed, out of order          %6d %6d%n", found.changed(), found.disordered());
         found.problems().forEach(problem -> System.out.println("  " + problem));
         return found.isWell();
     }
 
-    /** Ends all of them. */
+    /** Kills all member processes. */
     @Override
     public void close() {
         processes.forEach(Process::destroyForcibly);

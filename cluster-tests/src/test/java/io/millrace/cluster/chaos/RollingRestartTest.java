@@ -25,8 +25,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * All three brokers of a cluster are stopped and started again, one after the other, while records are written and read: the
- * restart that an operator does for a new version or a new setting.
+ * Restarts all three brokers one at a time while records are produced and consumed, as an operator does for an upgrade
+ * or a configuration change.
  */
 @Tag("slow")
 class RollingRestartTest {
@@ -35,7 +35,7 @@ class RollingRestartTest {
     private static final Pattern HANDED_OVER = Pattern.compile("Transferred leadership of (\\d+) of (\\d+) Raft groups");
 
     @Test
-    void losesNothingDoublesNothingAndNoSendFails(@TempDir Path directory) throws IOException, InterruptedException {
+    void rollingRestartCausesNoLossDuplicatesOrFailedSends(@TempDir Path directory) throws IOException, InterruptedException {
         try (ProcessCluster cluster =
                 new ProcessCluster(directory, 3, id -> "millrace.leader-balance.report-interval = 500 ms\n")) {
             cluster.startAll();
@@ -61,12 +61,12 @@ class RollingRestartTest {
                 long endedNanos = System.nanoTime();
                 load.end();
                 System.out.printf(
-                        "rolling restart: %d records in %.0f s; the longest time in which a partition acknowledged nothing: %.0f ms%n",
+                        "rolling restart: %d records in %.0f s; longest gap without an acknowledgment: %.0f ms%n",
                         load.acknowledged(),
                         (endedNanos - begunNanos) / 1e9,
                         load.longestGapMillis(begunNanos, endedNanos));
                 ProcessCluster.await(
-                        "all is read",
+                        "all records are consumed",
                         () -> reader.isDone()
                                 || handled.values().stream()
                                                 .mapToLong(Long::longValue)
@@ -80,7 +80,10 @@ class RollingRestartTest {
         }
     }
 
-    /** As the only member of a group: each partition from its beginning, one record after the other, and none again. */
+    /**
+     * Consumes as the only member of a group, and checks that each partition is delivered from the beginning, in order
+     * and without duplicates.
+     */
     private static void handle(MillraceClient client, AtomicBoolean reading, Map<TopicPartition, Long> handled) {
         try (Consumer consumer =
                 client.newConsumer(ConsumerSettings.DEFAULT.withGroup("readers").withReset(ResetPolicy.EARLIEST))) {
@@ -95,14 +98,17 @@ class RollingRestartTest {
         }
     }
 
-    /** Ready is a broker that serves; its replicas may lack what was written meanwhile, and the next one must wait for that. */
+    /**
+     * Waits until all replicas have caught up. A ready broker may still lack records written while it was down, and the
+     * next restart must wait for them.
+     */
     private static void awaitReplicated(ProcessCluster cluster) {
         ProcessCluster.await("no replica is behind", () -> {
             int controller = cluster.awaitController();
             return cluster.get(controller, "/api/v1/controller")
                     .filter(answer -> answer.statusCode() == 200)
                     .filter(answer -> answer.body().contains("\"underReplicated\" : 0,")
-                            && answer.body().contains("\"withoutLeader\" : 0,"))
+                            && answer.body().contains("\"offlinePartitions\" : 0,"))
                     .isPresent();
         });
     }
@@ -111,10 +117,10 @@ class RollingRestartTest {
         String output = Files.readString(cluster.outputOf(broker));
         Matcher said = HANDED_OVER.matcher(output);
         assertThat(said.find())
-                .as("what broker %s says when it stops: %s", broker, output)
+                .as("the shutdown log of broker %s: %s", broker, output)
                 .isTrue();
         System.out.printf("broker %d: %s%n", broker, said.group());
-        // All, but on a machine that stands still for a second.
+        // Normally all leaderships are transferred, but a stalled machine may miss some.
         assertThat(Integer.parseInt(said.group(1))).as(said.group()).isGreaterThan(Integer.parseInt(said.group(2)) / 2);
     }
 }

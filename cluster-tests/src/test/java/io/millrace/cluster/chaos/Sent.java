@@ -6,7 +6,10 @@ import java.util.Arrays;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
-/** What one producer sent, in order: its values, which say what they are, and where each was acknowledged. */
+/**
+ * The values that one producer sent, in order, and the offset at which each was acknowledged. Each value encodes its
+ * producer and its number.
+ */
 final class Sent {
     static final int VALUE_BYTES = 1_024;
 
@@ -22,7 +25,7 @@ final class Sent {
         this.producer = producer;
     }
 
-    /** The next value to send; its number is {@link #count()} before. */
+    /** Returns the next value to send. Its number is the value of {@link #count()} before this call. */
     synchronized Bytes next() {
         if (count == offsets.length) {
             offsets = Arrays.copyOf(offsets, count * 2);
@@ -44,18 +47,18 @@ final class Sent {
         return acknowledged;
     }
 
-    /** Where a value was acknowledged; empty if it was not. */
+    /** Returns the offset at which a value was acknowledged, or empty if it was not. */
     synchronized OptionalLong offsetOf(int number) {
         return offsets[number] == UNKNOWN ? OptionalLong.empty() : OptionalLong.of(offsets[number]);
     }
 
-    /** The number of a value of ours; -1 if it is not exactly what was sent. */
+    /** Returns the number of a value that this producer sent, or -1 if it does not exactly match one. */
     int numberOf(@Nullable Bytes value) {
         int number = numberOf(producer, value);
         return number < count() ? number : -1;
     }
 
-    /** The number of a producer's value, by what it says itself; -1 if it is no such value. */
+    /** Returns the number encoded in a value of the given producer, or -1 if the value is invalid. */
     static int numberOf(int producer, @Nullable Bytes value) {
         if (value == null || value.size() != VALUE_BYTES) {
             return -1;
@@ -67,7 +70,7 @@ final class Sent {
         return may && valueOf(producer, (int) number).equals(value) ? (int) number : -1;
     }
 
-    /** Different in every byte for each number, so that any mixture shows. */
+    /** Returns a pseudorandom value derived from the producer and the number, so that mixed-up bytes are detected. */
     static Bytes valueOf(int producer, int number) {
         ByteBuffer value = ByteBuffer.allocate(VALUE_BYTES).putLong(producer).putLong(number);
         long state = producer * 0x9E3779B97F4A7C15L + number;

@@ -1,19 +1,21 @@
 /**
- * Faults by chance on real processes, under load, with a verdict at the end; run by {@code bin/chaos}.
+ * Chaos tests that inject random faults into real processes under load and verify the result. They are run by
+ * {@code bin/chaos}.
  *
  * <pre>
- *  FaultPlan   what happens when, all of it from one seed           decides
- *  Chaos       does it: kills, stops, cuts, starts again            performs
- *  Links       a proxy before each broker, so that links can be cut
- *  Load        producers, one a partition; remembers every acknowledgement
- *  Audit       reads it all back: lost? twice? changed? reordered?  decides
- *  Gaps        how long nothing was acknowledged, and why
- *  Members     consumers of one group, each a process: kills and stops them as well
- *  GroupAudit  compares what they wrote down: missed? again, though committed? out of order?  decides
- *  Failovers   another run of the same parts: kills the leader again and again
+ * FaultPlan       derives the schedule of faults from a seed
+ * Chaos           executes it: kills, pauses, partitions and restarts brokers
+ * NetworkProxy    a proxy in front of each broker, used to partition the network
+ * Load            runs one producer per partition and records every acknowledgment
+ * Audit           reads everything back and detects lost, duplicated, changed or reordered records
+ * Gaps            records the periods without acknowledgments
+ * GroupMembers    runs the consumers of one group as processes, and kills and stops them too
+ * GroupAudit      checks their logs for records that were missed, reordered or redelivered after a commit
+ * Failovers       a separate mode that repeatedly kills the leader
  * </pre>
  *
- * <p>A verdict depends on what was read back only, never on how fast anything was: the machine may be busy.
+ * <p>The verdict depends only on the data that was read back. It never depends on timing, because the machine may be
+ * busy.
  */
 @NullMarked
 package io.millrace.cluster.chaos;

@@ -5,13 +5,13 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * What the balancer must remember from cycle to cycle. A controller that begins knows nothing of it, and takes all brokers for
- * having just come.
+ * The state that the leader balancer keeps between cycles. A new controller starts without it and treats all brokers as
+ * newly joined.
  *
- * @param balancing whether the last cycle left brokers uneven
- * @param brokersChangedMillis when a broker came or went
- * @param lastMoveMillis when leadership was last moved; reports from before do not tell how things are
- * @param movedMillis when partitions were moved, for as long as they are to stay
+ * @param balancing whether the last cycle left the brokers unbalanced
+ * @param brokersChangedMillis when a broker last joined or left
+ * @param lastMoveMillis the time of the last leadership transfer; older reports are stale
+ * @param movedMillis the transfer time of each partition that is still in its cooldown
  */
 public record BalanceHistory(
         boolean balancing, long brokersChangedMillis, long lastMoveMillis, Map<PartitionId, Long> movedMillis) {

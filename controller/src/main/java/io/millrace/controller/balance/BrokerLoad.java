@@ -3,9 +3,10 @@ package io.millrace.controller.balance;
 import java.util.List;
 
 /**
- * All that a broker leads, busy or idle, and what passes there. Each report is complete: one that is lost does no harm.
+ * The load of all partitions that a broker leads, including idle ones. Each report is complete, so losing one is
+ * harmless.
  *
- * @param diskFull whether it takes no records for want of room, so that it hands over what it leads
+ * @param diskFull whether the broker rejects records because its disk is full, and so gives up its leaderships
  */
 public record BrokerLoad(int brokerId, boolean diskFull, List<TopicLoad> topics) {
     public BrokerLoad {

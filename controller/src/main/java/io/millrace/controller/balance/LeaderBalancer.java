@@ -14,32 +14,36 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Decides which leaders should move so that all brokers carry about the same.
+ * Plans leadership transfers that equalize the load across brokers.
  *
- * <p>What a broker carries is the sum of what it leads, for its capacity. Each partition weighs the same share of all partitions, plus its share
- * of the cluster's load – the mean of its shares of bytes in, bytes out and requests. So an idle cluster is balanced by number, and the
- * more passes through it, the more that counts. Leaders that are even are left where they are; of moves that do the same good, those to a
- * partition's preferred leader come first.
+ * <p>A broker's load is the total weight of the partitions it leads, divided by its capacity. A partition's weight is
+ * an equal share of the partition count plus its share of the cluster's traffic, which is the mean of its shares of
+ * bytes in, bytes out and requests. An idle cluster is therefore balanced by leader count, and traffic matters more as
+ * it grows. A balanced cluster is left alone. Among equally good transfers, those to the preferred leader win.
  *
- * <p>That it comes to an end: each move makes the sum of squares of what brokers carry smaller, and the taker must stay below what
- * the giver was by a margin; balancing begins at one threshold and ends at a lower one; and what was moved stays for a while, whatever the
- * load does. During a fault nothing moves: then who leads where is the elections' business, and everybody has enough to do.
+ * <p>Balancing terminates for three reasons. Each transfer lowers the sum of squared loads, and must leave the target
+ * below the source's previous load by a margin. Balancing starts at one threshold and stops at a lower one. A
+ * transferred partition has a cooldown, regardless of its load. Nothing is transferred during a fault, when elections
+ * decide leadership and the brokers are already busy.
  */
 public final class LeaderBalancer {
-    /** Below, load is too little to tell brokers apart by it: shares are of at least so much, in the whole cluster. */
+    /**
+     * Shares are computed against at least this cluster-wide total, so that negligible traffic does not affect
+     * balancing.
+     */
     private static final double BYTES_PER_SECOND_MIN = 1 << 20;
 
     private static final double REQUESTS_PER_SECOND_MIN = 100;
 
-    /** How much better a move looks that goes to the preferred leader, and how much worse one that goes away from it. */
+    /** The factor that favors transfers to the preferred leader and penalizes transfers away from it. */
     private static final double PREFERENCE = 1.25;
 
     /**
-     * What to do now.
+     * The result of one balancing cycle.
      *
-     * @param obstacle why nothing may be moved; empty if it may
-     * @param carried what each broker carries, the mean being 1; empty if there is an obstacle
-     * @param carriedAfter the same when all moves are done
+     * @param blockedReason why no transfers are allowed; empty if they are
+     * @param loads each broker's load, relative to a mean of 1; empty if balancing is blocked
+     * @param loadsAfter each broker's load after all transfers
      */
     public record Plan(
             List<LeaderMove> moves,
@@ -53,8 +57,10 @@ public final class LeaderBalancer {
     }
 
     /**
-     * @param heirs that could lead: its replicas, but for those on their way out
-     * @param preferred who should lead, when what is under way is done
+     * A partition whose leadership may be transferred.
+     *
+     * @param targets its replicas, except those being removed
+     * @param preferred the preferred leader once any reassignment has completed
      */
     private record Candidate(
             String topic, PartitionId id, int leader, List<Integer> heirs, int preferred, double weight) {}
@@ -75,7 +81,7 @@ public final class LeaderBalancer {
         this.stayedSinceMillis = situation.nowMillis() - settings.stayMillis();
     }
 
-    /** The same situation, history and settings give the same plan. */
+    /** Returns the plan for one cycle. The result is deterministic. */
     public static Plan plan(Situation situation, BalanceHistory history, BalancerSettings settings) {
         return new LeaderBalancer(situation, history, settings).plan();
     }
@@ -99,7 +105,7 @@ public final class LeaderBalancer {
         while (uneven && moves.size() < settings.movesMax()) {
             Optional<Step> best = best();
             if (best.isEmpty()) {
-                uneven = false; // as even as it gets
+                uneven = false; // no transfer improves the balance
             } else {
                 moves.add(take(best.get()));
                 uneven = imbalance() > settings.threshold() * BalancerSettings.ENOUGH;
@@ -108,7 +114,7 @@ public final class LeaderBalancer {
         return new Plan(moves, Optional.empty(), before, relativeToMean(), history.after(uneven, stayedSinceMillis));
     }
 
-    // ----------------------------------------------------------------------------------------------------- obstacles
+    // Blocking conditions
 
     private Optional<String> obstacle(Map<PartitionId, Situation.Led> led) {
         for (int broker : holders()) {
@@ -118,14 +124,14 @@ public final class LeaderBalancer {
         }
         long settledMillis = history.brokersChangedMillis() + settings.settleMillis();
         if (situation.nowMillis() < settledMillis) {
-            return Optional.of("a broker has come or gone a short time ago");
+            return Optional.of("a broker joined or left recently");
         }
         for (int broker : holders()) {
             LoadReport report = situation.reports().get(broker);
             if (report == null
                     || report.receivedMillis() <= history.lastMoveMillis()
                     || report.receivedMillis() < situation.nowMillis() - settings.reportAgeMillisMax()) {
-                return Optional.of("broker " + broker + " has not reported its load lately");
+                return Optional.of("broker " + broker + " has not reported its load recently");
             }
         }
         for (TopicMetadata topic : situation.metadata().topics().values()) {
@@ -141,7 +147,7 @@ public final class LeaderBalancer {
         return Optional.empty();
     }
 
-    /** Brokers that hold a replica of anything. */
+    /** Returns the brokers that host at least one replica. */
     private NavigableSet<Integer> holders() {
         NavigableSet<Integer> holders = new TreeSet<>();
         situation.metadata().topics().values().forEach(topic -> topic.partitions()
@@ -149,7 +155,7 @@ public final class LeaderBalancer {
         return holders;
     }
 
-    // ------------------------------------------------------------------------------------------------------- weights
+    // Weights
 
     private void weigh(Map<PartitionId, Situation.Led> led) {
         Set<Integer> full = situation.withFullDisk();
@@ -201,7 +207,7 @@ public final class LeaderBalancer {
                 .orElse(BrokerRegistration.CAPACITY_USUAL);
     }
 
-    /** Of what is carried, for a broker of capacity 1. */
+    /** Returns the mean load per unit of capacity. */
     private double mean() {
         double all = carried.values().stream().mapToDouble(Double::doubleValue).sum();
         double capacity =
@@ -216,7 +222,7 @@ public final class LeaderBalancer {
         return relative;
     }
 
-    /** By how much of the mean the broker differs that differs most. */
+    /** Returns the largest deviation of any broker from the mean, as a fraction of the mean. */
     private double imbalance() {
         return relativeToMean().values().stream()
                 .mapToDouble(relative -> Math.abs(relative - 1))
@@ -224,7 +230,7 @@ public final class LeaderBalancer {
                 .orElse(0);
     }
 
-    // --------------------------------------------------------------------------------------------------------- moves
+    // Transfers
 
     private Optional<Step> best() {
         double margin = BalancerSettings.MARGIN * mean();
@@ -243,7 +249,7 @@ public final class LeaderBalancer {
                 if (difference < margin) {
                     continue;
                 }
-                // By so much, but for a factor of two, does the sum of squares become smaller.
+                // Before the preference factor, this is half the reduction in the sum of squares.
                 double gain = partition.weight() * difference * preference(partition, to);
                 if (best == null || gain > best.gain()) {
                     best = new Step(partition, to, gain);
@@ -274,11 +280,11 @@ public final class LeaderBalancer {
                 step.to(),
                 String.format(
                         Locale.ROOT,
-                        "broker %d carries %.0f %% of the mean, broker %d %.0f %%%s",
+                        "broker %d is at %.0f%% of the mean load, broker %d at %.0f%%%s",
                         partition.leader(),
                         100 * before.getOrDefault(partition.leader(), 0.0),
                         step.to(),
                         100 * before.getOrDefault(step.to(), 0.0),
-                        step.to() == partition.preferred() ? " and is its preferred leader" : ""));
+                        step.to() == partition.preferred() ? " (preferred leader)" : ""));
     }
 }

@@ -1,6 +1,6 @@
 package io.millrace.controller.balance;
 
-/** A partition whose leadership should go from one broker to another. */
+/** A planned leadership transfer for one partition. */
 public record LeaderMove(String topic, long topicId, int partition, int from, int to, String reason) {
     public PartitionId id() {
         return new PartitionId(topicId, partition);
@@ -8,6 +8,6 @@ public record LeaderMove(String topic, long topicId, int partition, int from, in
 
     @Override
     public String toString() {
-        return "lead " + topic + "-" + partition + " on broker " + to + (from == to ? "" : " instead of " + from);
+        return "transfer leadership of " + topic + "-" + partition + (from == to ? "" : " from broker " + from) + " to broker " + to;
     }
 }

@@ -1,4 +1,4 @@
 package io.millrace.controller.balance;
 
-/** The latest that was heard of a broker's load, and when, by the controller's clock. */
+/** A broker's latest load report, with its arrival time by the controller's clock. */
 public record LoadReport(BrokerLoad load, long receivedMillis) {}

@@ -1,4 +1,4 @@
 package io.millrace.controller.balance;
 
-/** A partition, for as long as its topic lives. */
+/** Identifies a partition for the lifetime of its topic. */
 public record PartitionId(long topicId, int partition) {}

@@ -3,13 +3,14 @@ package io.millrace.controller.balance;
 import com.fasterxml.jackson.annotation.JsonFormat;
 
 /**
- * A partition as the broker that leads it sees it. On the wire only the values: there may be thousands.
+ * The load of a partition as measured by its leader. It is serialized without field names, because a report may contain
+ * thousands.
  *
- * @param sizeBytes of the leader's log
- * @param behind other members that lack what was committed a second ago, or do not answer
- * @param bytesInPerSecond produced, as the leader got them; smoothed over about half a minute, as the others
- * @param bytesOutPerSecond fetched by consumers, not by followers
- * @param requestsPerSecond of both kinds
+ * @param sizeBytes the size of the leader's log
+ * @param behind the number of other members that are unresponsive or lack entries committed a second ago
+ * @param bytesInPerSecond produced bytes as received by the leader; all rates are smoothed over about 30 seconds
+ * @param bytesOutPerSecond bytes fetched by consumers, excluding replication
+ * @param requestsPerSecond produce and fetch requests
  */
 @JsonFormat(shape = JsonFormat.Shape.ARRAY)
 public record PartitionLoad(

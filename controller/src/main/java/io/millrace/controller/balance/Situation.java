@@ -12,11 +12,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * All that a decision about leaders depends on, but for the history.
+ * The inputs of a balancing decision, apart from the history.
  *
- * @param alive brokers that can be reached
- * @param draining brokers that are to lead nothing
- * @param reports the latest of each broker
+ * @param alive the reachable brokers
+ * @param draining the brokers that should lead no partitions
+ * @param reports the latest report of each broker
  */
 public record Situation(
         ClusterMetadata metadata,
@@ -30,7 +30,7 @@ public record Situation(
         reports = Collections.unmodifiableNavigableMap(new TreeMap<>(reports));
     }
 
-    /** Who leads each partition, and how it stands there. If two say they do, who spoke last is right. */
+    /** Returns each partition's leader and load. If two brokers report the same partition, the newer report wins. */
     public Map<PartitionId, Led> led() {
         Map<PartitionId, Led> led = new HashMap<>();
         for (LoadReport report : reports.values()) {
@@ -46,7 +46,7 @@ public record Situation(
         return led;
     }
 
-    /** Brokers that hand over what they lead, since their disks are full. */
+    /** Returns the brokers that give up their leaderships because their disks are full. */
     public NavigableSet<Integer> withFullDisk() {
         NavigableSet<Integer> full = new TreeSet<>();
         reports.forEach((broker, report) -> {
@@ -57,15 +57,15 @@ public record Situation(
         return full;
     }
 
-    /** What a broker has said that is away now says nothing of today. */
+    /** Returns the leaders, ignoring the stale reports of unreachable brokers. */
     private Map<PartitionId, Led> ledNow() {
         Map<PartitionId, Led> led = led();
         led.values().removeIf(leader -> !alive.contains(leader.broker()));
         return led;
     }
 
-    /** Partitions that nobody says to lead who can be reached. */
-    public int withoutLeader() {
+    /** Returns the number of partitions that no reachable broker reports leading. */
+    public int offlinePartitions() {
         Map<PartitionId, Led> led = ledNow();
         int without = 0;
         for (TopicMetadata topic : metadata.topics().values()) {
@@ -76,9 +76,9 @@ public record Situation(
         return without;
     }
 
-    /** Partitions of which a replica lacks something, or is away; and those that nobody says to lead. */
+    /** Returns the number of partitions that have a lagging or unreachable replica, or no leader. */
     public int underReplicated() {
-        return withoutLeader()
+        return offlinePartitions()
                 + (int) ledNow().values().stream()
                         .filter(led -> led.load().behind() > 0)
                         .count();

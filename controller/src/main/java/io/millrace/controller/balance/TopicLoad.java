@@ -2,7 +2,7 @@ package io.millrace.controller.balance;
 
 import java.util.List;
 
-/** What one broker leads of a topic. */
+/** The load of the partitions of one topic that a broker leads. */
 public record TopicLoad(long topicId, List<PartitionLoad> led) {
     public TopicLoad {
         led = List.copyOf(led);

@@ -1,9 +1,9 @@
 /**
- * Which broker should lead which partition, decided from what brokers report and the metadata say: pure, so that it can be tried
- * over hours of virtual time.
+ * Leader balancing, based on the brokers' load reports and the metadata. The code is pure, so it can be tested over
+ * hours of virtual time.
  *
  * <pre>
- *   brokers ── BrokerLoad, every few seconds ──▶ Controller ── LeaderBalancer.plan ──▶ a few LeaderMoves a cycle
+ * brokers ── BrokerLoad, every few seconds ──▶ Controller ── LeaderBalancer.plan ──▶ a few LeaderMoves per cycle
  * </pre>
  */
 @NullMarked

@@ -3,7 +3,7 @@ package io.millrace.controller.metadata;
 /**
  * The effect of one log entry.
  *
- * @param next the metadata after it
- * @param result for whoever proposed it
+ * @param next the metadata after the entry
+ * @param result the result for its proposer
  */
 public record Applied(ClusterMetadata next, MetadataResult result) {}

@@ -3,40 +3,42 @@ package io.millrace.controller.metadata;
 import java.util.Optional;
 
 /**
- * A broker, as it introduced itself.
+ * A broker's registration.
  *
- * @param brokerId given by its operator, unique in the cluster
- * @param directoryId made at random with the data directory: tells the broker from another one that was given the same id
- * @param client where it serves the public API
- * @param http where it serves HTTP management
- * @param rack what fails together with it, if its operator says so
- * @param capacity how much it can carry beside others, as its operator says: with 2, twice as many replicas as with 1
+ * @param brokerId assigned by the operator and unique in the cluster
+ * @param directoryId a random id created with the data directory, which distinguishes brokers that were given the same
+ *     id
+ * @param client the endpoint of the public API
+ * @param http the endpoint of the HTTP management API
+ * @param rack the broker's failure domain, if configured
+ * @param capacity the configured relative capacity; a broker with capacity 2 gets twice as many replicas as one with
+ *     capacity 1
  */
 public record BrokerRegistration(
         int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity) {
     public static final double CAPACITY_USUAL = 1;
 
-    /** Of the usual capacity. */
+    /** Creates a registration with the default capacity. */
     public BrokerRegistration(int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack) {
         this(brokerId, directoryId, client, http, rack, CAPACITY_USUAL);
     }
 
-    /** What is wrong with it, as a sentence; empty if nothing is. */
+    /** Returns why the registration is invalid, or empty if it is valid. */
     public Optional<String> problem() {
         if (brokerId < 0) {
-            return Optional.of("a broker's id is 0 or more, not " + brokerId);
+            return Optional.of("broker id must not be negative: " + brokerId);
         }
         if (directoryId.isBlank()) {
-            return Optional.of("broker " + brokerId + " does not tell the id of its data directory");
+            return Optional.of("broker " + brokerId + " has no data directory id");
         }
         if (!client.isSane()) {
-            return Optional.of("broker " + brokerId + " cannot be reached by clients at '" + client + "'");
+            return Optional.of("broker " + brokerId + " has an invalid client endpoint '" + client + "'");
         }
         if (!http.isSane()) {
-            return Optional.of("broker " + brokerId + " cannot be reached by HTTP at '" + http + "'");
+            return Optional.of("broker " + brokerId + " has an invalid HTTP endpoint '" + http + "'");
         }
         if (!(capacity > 0 && capacity < Double.POSITIVE_INFINITY)) {
-            return Optional.of("broker " + brokerId + " has no capacity: " + capacity);
+            return Optional.of("broker " + brokerId + " has capacity " + capacity + "; it must be a positive number");
         }
         return Optional.empty();
     }

@@ -1,8 +1,8 @@
 package io.millrace.controller.metadata;
 
-/** What a broker is meant to do, which its operator decides; whether it is up is another matter. */
+/** A broker's administrative state, set by the operator. It is independent of whether the broker is running. */
 public enum BrokerState {
     ACTIVE,
-    /** Its replicas are to be moved to other brokers, and it gets no new ones. */
+    /** The broker's replicas are being reassigned to other brokers, and it gets no new ones. */
     DRAINING
 }

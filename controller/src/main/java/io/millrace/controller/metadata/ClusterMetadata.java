@@ -14,17 +14,18 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * All that the cluster knows of itself after the log entry {@code appliedIndex}. An immutable value: replicas that have
- * applied the same entries are equal.
+ * The cluster metadata after the log entry {@code appliedIndex}. It is an immutable value, and equal on all replicas
+ * that have applied the same entries.
  *
- * @param clusterId chosen at bootstrap and recorded by the first controller; empty before
- * @param controllerEpoch counts the controllers that have ruled; 0: none yet
- * @param controllerId the broker that the current one runs on
- * @param brokers all that are registered, by id, whether they are up or not
- * @param draining those of them whose replicas are to be moved to others
- * @param topics by name
- * @param brokerSettings those that are changed while brokers run
- * @param rebalancing whether replicas are being moved to even out what brokers carry; if not, what was begun for that is undone
+ * @param clusterId chosen at bootstrap and recorded by the first controller; empty before that
+ * @param controllerEpoch incremented by each controller claim; 0 before the first
+ * @param controllerId the broker that the current controller runs on
+ * @param brokers all registered brokers by id, whether running or not
+ * @param draining the brokers whose replicas are being reassigned to others
+ * @param topics the topics by name
+ * @param brokerSettings the dynamic broker settings
+ * @param rebalancing whether a replica rebalance is running; when it is stopped, its unfinished reassignments are
+ *     reverted
  * @param quorum the voters of the metadata group
  */
 public record ClusterMetadata(
@@ -39,10 +40,16 @@ public record ClusterMetadata(
         MetadataQuorum quorum,
         long appliedIndex) {
 
-    /** No topic has more, whatever a controller's settings allow. All replicas must agree on it: never lower it. */
+    /**
+     * The hard limit, regardless of the controller's settings. All replicas must agree on it, so it must never be
+     * lowered.
+     */
     public static final int PARTITIONS_PER_TOPIC_MAX = 10_000;
 
-    /** How many producer ids one command allocates: entry {@code i} those from {@code i} times this on. Never change it. */
+    /**
+     * The number of producer ids per allocation. Entry {@code i} allocates the block that starts at {@code i} times
+     * this value, so it must never change.
+     */
     public static final int PRODUCER_IDS_PER_BLOCK = 1_000;
 
     public static final ClusterMetadata EMPTY = new ClusterMetadata(
@@ -54,7 +61,7 @@ public record ClusterMetadata(
         topics = Collections.unmodifiableNavigableMap(new TreeMap<>(topics));
     }
 
-    /** With no settings of brokers, and nothing that is being evened out. */
+    /** Creates metadata without dynamic broker settings or a running rebalance. */
     public ClusterMetadata(
             Optional<String> clusterId,
             long controllerEpoch,
@@ -76,7 +83,7 @@ public record ClusterMetadata(
                 appliedIndex);
     }
 
-    /** The metadata before the first log entry of a cluster that was bootstrapped with these voters. */
+    /** Returns the metadata before the first log entry of a cluster that was bootstrapped with these voters. */
     public static ClusterMetadata initial(Set<Integer> voters) {
         return EMPTY.withQuorum(MetadataQuorum.of(voters));
     }
@@ -89,7 +96,7 @@ public record ClusterMetadata(
         return Optional.ofNullable(brokers.get(brokerId));
     }
 
-    /** Whether it is this reassignment that the partition has yet to go through, as far as is known here. */
+    /** Returns whether the report refers to the partition's current, unfinished reassignment. */
     public boolean isOpen(MetadataCommand.PartitionReassigned done) {
         return topic(done.topic()).filter(topic -> isOpen(topic, done)).isPresent();
     }
@@ -106,14 +113,14 @@ public record ClusterMetadata(
         return draining.contains(brokerId) ? BrokerState.DRAINING : BrokerState.ACTIVE;
     }
 
-    /** The registered brokers, and any initial voters that have never registered. */
+    /** Returns the registered brokers, and any initial voters that have never registered. */
     public NavigableSet<Integer> knownBrokers() {
         NavigableSet<Integer> known = new TreeSet<>(brokers.keySet());
         known.addAll(quorum.voters());
         return known;
     }
 
-    /** The brokers that may be given replicas, up or not. */
+    /** Returns the brokers that may receive replicas, whether running or not. */
     public NavigableSet<Integer> activeBrokers() {
         NavigableSet<Integer> active = new TreeSet<>(brokers.keySet());
         active.removeAll(draining);
@@ -121,7 +128,7 @@ public record ClusterMetadata(
     }
 
     /**
-     * The metadata after this entry, which must be the next one.
+     * Applies the next entry.
      *
      * @throws IllegalStateException if {@code index} does not follow {@link #appliedIndex()}
      */
@@ -134,7 +141,7 @@ public record ClusterMetadata(
             return here.claim(claim);
         }
         if (controllerEpoch == 0) {
-            // Epoch 0 is nobody's: it can be claimed, but nobody can rule in it.
+            // No controller is ever active in epoch 0, so only a claim is valid.
             return here.refuse(new MetadataResult.StaleController(0));
         }
         if (command instanceof MetadataCommand.RegisterBroker register) {
@@ -173,11 +180,11 @@ public record ClusterMetadata(
         if (command instanceof MetadataCommand.SetVoters set) {
             return here.setVoters(set);
         }
-        throw new IllegalStateException("no rule for " + command);
+        throw new IllegalStateException("Unhandled command: " + command);
     }
 
     /**
-     * The metadata after a Raft configuration entry of the metadata group, which must be the next entry.
+     * Applies the next entry, which is a Raft configuration of the metadata group.
      *
      * @param voters includes {@code recovering}
      * @throws IllegalStateException if {@code index} does not follow {@link #appliedIndex()}
@@ -187,7 +194,7 @@ public record ClusterMetadata(
     }
 
     /**
-     * The same metadata after an entry that is no command.
+     * Advances past an entry that is not a command.
      *
      * @throws IllegalStateException if {@code index} does not follow {@link #appliedIndex()}
      */
@@ -209,12 +216,12 @@ public record ClusterMetadata(
                 index);
     }
 
-    // From here on appliedIndex is that of the entry that is being applied.
+    // In the methods below, appliedIndex is the index of the entry being applied.
 
     private Applied claim(MetadataCommand.ClaimController command) {
         String id = clusterId.orElse(command.proposedClusterId());
         if (id.isBlank()) {
-            return refuse(new MetadataResult.Invalid("a cluster's id cannot be blank"));
+            return refuse(new MetadataResult.Invalid("the cluster id must not be blank"));
         }
         long epoch = controllerEpoch + 1;
         return new Applied(
@@ -302,7 +309,7 @@ public record ClusterMetadata(
         return new Applied(withTopics(after), new MetadataResult.TopicDeleted(topic.name(), topic.id()));
     }
 
-    /** As with the ids of topics, the index of the entry makes them unique, and nothing has to be remembered. */
+    /** Derives the ids from the entry's index, like topic ids, so that they are unique without any stored state. */
     private Applied allocateProducerIds() {
         long firstId = Math.multiplyExact(appliedIndex, (long) PRODUCER_IDS_PER_BLOCK);
         return new Applied(this, new MetadataResult.ProducerIdsAllocated(firstId, PRODUCER_IDS_PER_BLOCK));
@@ -317,7 +324,7 @@ public record ClusterMetadata(
             }
             Optional<String> problem = topic.hasPartition(wish.partition())
                     ? problemWith(wish.partition(), wish.target())
-                    : Optional.of("there is no partition " + wish.partition());
+                    : Optional.of("unknown partition " + wish.partition());
             if (problem.isPresent()) {
                 return refuse(new MetadataResult.Invalid("topic " + wish.topic() + ": " + problem.get()));
             }
@@ -331,7 +338,7 @@ public record ClusterMetadata(
                 new MetadataResult.Changed(command.partitions().size()));
     }
 
-    /** What is said of a reassignment that another has taken the place of, or of a topic that is gone, means nothing. */
+    /** Completes reassignments. Reports for superseded reassignments or deleted topics are ignored. */
     private Applied complete(MetadataCommand.CompleteReassignments command) {
         NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
         int completed = 0;
@@ -415,7 +422,7 @@ public record ClusterMetadata(
         return new Applied(after, new MetadataResult.Changed(command.rebalancing() == rebalancing ? 0 : 1));
     }
 
-    /** How many replicas it has, or is to have. */
+    /** Returns the number of replicas that a broker hosts or is being assigned. */
     public int replicasOn(int brokerId) {
         int replicas = 0;
         for (TopicMetadata topic : topics.values()) {
@@ -427,9 +434,9 @@ public record ClusterMetadata(
     }
 
     /**
-     * Why partitions cannot be made on these brokers, if they cannot.
+     * Returns why partitions cannot be created with this assignment, or empty if they can.
      *
-     * @param first the number of the first of them
+     * @param first the number of the first partition
      */
     public Optional<String> problemWith(int first, List<List<Integer>> assignment, int replicationFactor) {
         for (int i = 0; i < assignment.size(); i++) {
@@ -448,7 +455,7 @@ public record ClusterMetadata(
 
     private static Optional<String> problemWithCount(int partitions) {
         return partitions < 1 || partitions > PARTITIONS_PER_TOPIC_MAX
-                ? Optional.of("a topic has 1 to " + PARTITIONS_PER_TOPIC_MAX + " partitions, not " + partitions)
+                ? Optional.of("a topic must have 1 to " + PARTITIONS_PER_TOPIC_MAX + " partitions, not " + partitions)
                 : Optional.empty();
     }
 
@@ -457,7 +464,7 @@ public record ClusterMetadata(
             return Optional.of("partition " + partition + " needs a replica");
         }
         if (new HashSet<>(replicas).size() != replicas.size()) {
-            return Optional.of("partition " + partition + " has a broker twice: " + replicas);
+            return Optional.of("partition " + partition + " lists a broker twice: " + replicas);
         }
         if (!brokers.keySet().containsAll(replicas)) {
             return Optional.of(

@@ -11,13 +11,14 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Settings of brokers that are changed while they run: each by its key below {@code millrace}, as it was given. What they mean, and
- * which there are, brokers know.
+ * The broker settings that are changed at runtime. Keys are relative to {@code millrace}, and values are stored as
+ * given. The brokers define which settings exist and what they mean.
  *
- * @param byBroker those of each broker, and under {@link #ALL} those of all; what a broker has of its own goes before
+ * @param byBroker the overrides of each broker, and the cluster-wide ones under {@link #ALL}; a broker's own overrides
+ *     take precedence
  */
 public record DynamicSettings(NavigableMap<Integer, NavigableMap<String, String>> byBroker) {
-    /** In the place of a broker's id. The log of the metadata has it: never change it. */
+    /** The key for cluster-wide settings. It is stored in the metadata log and must never change. */
     static final int ALL = -1;
 
     public static final DynamicSettings NONE = new DynamicSettings(new TreeMap<>());
@@ -33,15 +34,15 @@ public record DynamicSettings(NavigableMap<Integer, NavigableMap<String, String>
     }
 
     /**
-     * Those that were given to one broker, or to all.
+     * Returns the overrides of one scope.
      *
-     * @param broker empty: all
+     * @param broker empty for the cluster-wide overrides
      */
     public NavigableMap<String, String> givenTo(OptionalInt broker) {
         return byBroker.getOrDefault(broker.orElse(ALL), Collections.emptyNavigableMap());
     }
 
-    /** All that were given, and to whom; under empty those of all brokers, which come first. */
+    /** Returns all overrides by scope. The cluster-wide ones come first, under the empty key. */
     public Map<OptionalInt, NavigableMap<String, String>> byScope() {
         Map<OptionalInt, NavigableMap<String, String>> scopes = new LinkedHashMap<>();
         byBroker.forEach((broker, settings) ->
@@ -49,14 +50,14 @@ public record DynamicSettings(NavigableMap<Integer, NavigableMap<String, String>
         return scopes;
     }
 
-    /** Those that hold for one: its own, and of those of all what it has not. */
+    /** Returns a broker's effective overrides: its own, on top of the cluster-wide ones. */
     public NavigableMap<String, String> of(int broker) {
         NavigableMap<String, String> settings = new TreeMap<>(givenTo(OptionalInt.empty()));
         settings.putAll(givenTo(OptionalInt.of(broker)));
         return settings;
     }
 
-    /** All that any broker may have: those of all, and with them those of each. */
+    /** Returns every effective set of overrides: the cluster-wide ones alone, and merged with each broker's own. */
     public List<NavigableMap<String, String>> combinations() {
         return Stream.concat(Stream.of(ALL), byBroker.keySet().stream())
                 .distinct()
@@ -64,7 +65,7 @@ public record DynamicSettings(NavigableMap<Integer, NavigableMap<String, String>
                 .toList();
     }
 
-    /** @param broker empty: all */
+    /** @param broker empty for the cluster-wide overrides */
     public DynamicSettings with(OptionalInt broker, NavigableMap<String, String> settings) {
         NavigableMap<Integer, NavigableMap<String, String>> after = new TreeMap<>(byBroker);
         after.put(broker.orElse(ALL), settings);
@@ -72,9 +73,9 @@ public record DynamicSettings(NavigableMap<Integer, NavigableMap<String, String>
     }
 
     /**
-     * Settings after a change.
+     * Returns the settings after a change.
      *
-     * @throws IllegalArgumentException if one is both set and reset; the message says so to who gave them
+     * @throws IllegalArgumentException if a setting is both set and reset; the message is meant for the user
      */
     public static NavigableMap<String, String> altered(
             Map<String, String> before, Map<String, String> set, Collection<String> reset) {

@@ -1,6 +1,6 @@
 package io.millrace.controller.metadata;
 
-/** Where a server is reached from outside its machine. */
+/** The externally reachable address of a server. */
 public record Endpoint(String host, int port) {
     private static final int PORT_MAX = 65_535;
 

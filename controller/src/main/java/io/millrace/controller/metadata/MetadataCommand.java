@@ -10,37 +10,37 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 
-/** A change of the cluster's metadata, as it stands in the log of the group {@code __metadata}. */
+/** A change to the cluster metadata, as stored in the log of the group {@code __metadata}. */
 public sealed interface MetadataCommand {
 
-    /** The controller epoch that the proposer believes to be the current one; the command is refused if it is not. */
+    /** Returns the controller epoch that the proposer considers current. The command is rejected if it is not. */
     long epoch();
 
     /**
-     * A new controller takes over from the one that ruled in {@code epoch} (0: nobody yet); the next epoch is its own.
+     * Makes a new controller the owner of the epoch after {@code epoch}, which is 0 for the first controller.
      *
-     * @param brokerId where it runs
-     * @param proposedClusterId becomes the cluster's id if it has none yet
+     * @param brokerId the broker it runs on
+     * @param proposedClusterId becomes the cluster id if there is none yet
      */
     record ClaimController(long epoch, int brokerId, String proposedClusterId) implements MetadataCommand {}
 
     /**
-     * A broker enters the cluster, or has come back, perhaps with other addresses or an empty disk.
+     * Registers a new or returning broker, possibly with new addresses or an empty disk.
      *
-     * @param clusterId the cluster that its data belongs to; empty if it has none
-     * @param replacedDirectoryId the data directory that is registered under this id as far as the controller knows;
-     *     empty if none is. Of two brokers that are given the same id at the same time, one only is let in by this
+     * @param clusterId the cluster that its data belongs to; empty if it has no data
+     * @param replacedDirectoryId the directory id that the controller saw registered under this broker id; empty if
+     *     there was none. If two brokers register the same id concurrently, this check admits only one.
      */
     record RegisterBroker(
             long epoch, Optional<String> clusterId, Optional<String> replacedDirectoryId, BrokerRegistration broker)
             implements MetadataCommand {}
 
     /**
-     * A new topic.
+     * Creates a topic.
      *
-     * @param uuid random, chosen by the controller
-     * @param assignment for each partition, in order, the brokers that shall hold it, the preferred leader first
-     * @param settings of its own, as {@link TopicSettings} reads them
+     * @param uuid a random id chosen by the controller
+     * @param assignment the brokers for each partition, in order, the preferred leader first
+     * @param settings the topic's overrides, as parsed by {@link TopicSettings}
      */
     record CreateTopic(
             long epoch,
@@ -57,12 +57,11 @@ public sealed interface MetadataCommand {
     }
 
     /**
-     * Another topic of the same records.
+     * Changes a topic's settings or adds partitions.
      *
-     * @param topicId which topic of that name: not one that was created since
-     * @param settings all of its own from now on
-     * @param added for each partition that it gets behind those that it has, in order, the brokers that shall hold it, the preferred
-     *     leader first
+     * @param topicId guards against a topic recreated under the same name
+     * @param settings the complete new set of overrides
+     * @param added the brokers for each appended partition, in order, the preferred leader first
      */
     record AlterTopic(
             long epoch, String name, long topicId, NavigableMap<String, String> settings, List<List<Integer>> added)
@@ -74,22 +73,22 @@ public sealed interface MetadataCommand {
     }
 
     /**
-     * The end of a topic.
+     * Deletes a topic.
      *
-     * @param topicId which topic of that name: not one that was created since
+     * @param topicId guards against a topic recreated under the same name
      */
     record DeleteTopic(long epoch, String name, long topicId) implements MetadataCommand {}
 
     /**
-     * Producer ids for a broker to give away.
+     * Allocates a block of producer ids.
      *
-     * @param brokerId the only one that gives them
+     * @param brokerId the only broker that may hand them out
      */
     record AllocateProducerIds(long epoch, int brokerId) implements MetadataCommand {}
 
     /**
-     * These partitions shall be held by other brokers than now, or by those that hold them and no others: then what was begun is
-     * undone. All of them or, if one of them makes no sense, none.
+     * Sets the target replicas of partitions. A target equal to the current replicas cancels a reassignment in
+     * progress. If any target is invalid, none is applied.
      */
     record ReassignPartitions(long epoch, List<PartitionTarget> partitions) implements MetadataCommand {
         public ReassignPartitions {
@@ -98,8 +97,10 @@ public sealed interface MetadataCommand {
     }
 
     /**
-     * @param topicId which topic of that name
-     * @param target the brokers that shall hold it, the preferred leader first
+     * The target replicas of one partition.
+     *
+     * @param topicId guards against a topic recreated under the same name
+     * @param target the brokers that should host the partition, the preferred leader first
      */
     record PartitionTarget(String topic, long topicId, int partition, List<Integer> target, ReassignmentCause cause) {
         public PartitionTarget {
@@ -107,7 +108,7 @@ public sealed interface MetadataCommand {
         }
     }
 
-    /** These partitions are where they were to go, and their groups have that in their logs. */
+    /** Completes reassignments whose target membership is committed in the partitions' logs. */
     record CompleteReassignments(long epoch, List<PartitionReassigned> partitions) implements MetadataCommand {
         public CompleteReassignments {
             partitions = List.copyOf(partitions);
@@ -115,19 +116,21 @@ public sealed interface MetadataCommand {
     }
 
     /**
-     * @param topicId which topic of that name
-     * @param index which {@link Reassignment} of it; if it is another by now, this one is over, and that goes on
+     * A report that a reassignment is complete.
+     *
+     * @param topicId guards against a topic recreated under the same name
+     * @param index identifies the {@link Reassignment}; the report is ignored if a newer one has replaced it
      */
     record PartitionReassigned(String topic, long topicId, int partition, long index) {}
 
-    /** What a broker is meant to do from now on. */
+    /** Sets a broker's administrative state. */
     record SetBrokerState(long epoch, int brokerId, BrokerState state) implements MetadataCommand {}
 
     /**
-     * Settings that brokers change while they run.
+     * Sets dynamic broker settings.
      *
-     * @param brokerId whose; empty: of all brokers
-     * @param settings all of its own from now on, as {@link DynamicSettings} has them
+     * @param brokerId the broker to change; empty for the cluster-wide overrides
+     * @param settings the complete new set of overrides, as in {@link DynamicSettings}
      */
     record SetBrokerSettings(long epoch, OptionalInt brokerId, NavigableMap<String, String> settings)
             implements MetadataCommand {
@@ -136,10 +139,10 @@ public sealed interface MetadataCommand {
         }
     }
 
-    /** From now on replicas are moved to even out what brokers carry, or no more, and what is under way for it is to be undone. */
+    /** Starts or stops a replica rebalance. Stopping it reverts its unfinished reassignments. */
     record SetRebalancing(long epoch, boolean rebalancing) implements MetadataCommand {}
 
-    /** A broker leaves for good; only one that holds nothing. */
+    /** Permanently removes a broker, which must host no replicas. */
     record UnregisterBroker(long epoch, int brokerId) implements MetadataCommand {}
 
     /** Sets {@link MetadataQuorum#target} and {@link MetadataQuorum#excluded}. */

@@ -10,8 +10,8 @@ import java.util.TreeSet;
 /**
  * The brokers that vote in the metadata Raft group. Immutable.
  *
- * <p>The controller sets {@code target}. The leader of the group then changes the Raft configuration one voter at a time
- * (Raft dissertation, section 4.1), and {@code voters} follows the committed configuration entries.
+ * <p>The controller sets {@code target}. The leader of the group then changes the Raft configuration one voter at a
+ * time (Raft dissertation, section 4.1), and {@code voters} follows the committed configuration entries.
  *
  * @param voters the voters of the latest committed configuration, including those in {@code recovering}
  * @param recovering voters that lost their log and cannot vote until they have caught up
@@ -23,7 +23,7 @@ public record MetadataQuorum(
         NavigableSet<Integer> recovering,
         NavigableSet<Integer> target,
         NavigableSet<Integer> excluded) {
-    /** The part that a broker has in the quorum. */
+    /** A broker's role in the quorum. */
     public enum Role {
         VOTER,
         /** A voter that lost its log and cannot vote until it has caught up. */
@@ -49,17 +49,17 @@ public record MetadataQuorum(
         excluded = copy(excluded);
     }
 
-    /** The quorum of a cluster that was bootstrapped with these voters. */
+    /** Returns the quorum of a cluster that was bootstrapped with these voters. */
     public static MetadataQuorum of(Set<Integer> voters) {
         return new MetadataQuorum(copy(voters), new TreeSet<>(), copy(voters), new TreeSet<>());
     }
 
-    /** Whether the broker is a voter or is being promoted. */
+    /** Returns whether the broker is a voter or is being promoted. */
     public boolean includes(int brokerId) {
         return voters.contains(brokerId) || target.contains(brokerId);
     }
 
-    /** The role of each broker that has one, by broker id. All other brokers are learners. */
+    /** Returns the role of each broker that has one, by broker id. All other brokers are learners. */
     public NavigableMap<Integer, Role> roles() {
         NavigableMap<Integer, Role> roles = new TreeMap<>();
         excluded.forEach(broker -> roles.put(broker, Role.EXCLUDED));

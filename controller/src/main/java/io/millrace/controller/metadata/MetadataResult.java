@@ -1,60 +1,60 @@
 package io.millrace.controller.metadata;
 
-/** What became of a {@link MetadataCommand} when it was applied. */
+/** The result of applying a {@link MetadataCommand}. */
 public sealed interface MetadataResult {
 
     /**
-     * Done.
+     * The claim succeeded.
      *
-     * @param epoch of the new controller; it ends when somebody else claims
+     * @param epoch the new controller's epoch, which lasts until the next claim
      */
     record Claimed(long epoch, String clusterId) implements MetadataResult {}
 
-    /** Done. */
+    /** The broker was registered. */
     record BrokerRegistered(String clusterId) implements MetadataResult {}
 
-    /** Done. */
+    /** The topic was created. */
     record TopicCreated(TopicMetadata topic) implements MetadataResult {}
 
-    /** Done. */
+    /** The topic was altered. */
     record TopicAltered(TopicMetadata topic) implements MetadataResult {}
 
-    /** Done. */
+    /** The topic was deleted. */
     record TopicDeleted(String name, long topicId) implements MetadataResult {}
 
     /**
-     * Done.
+     * The producer ids were allocated.
      *
-     * @param firstId of {@code count} ids that nobody ever had or will have
+     * @param firstId the first of {@code count} ids that are never allocated again
      */
     record ProducerIdsAllocated(long firstId, int count) implements MetadataResult {}
 
     /**
-     * Done, with nothing to tell but how much.
+     * The command succeeded.
      *
-     * @param count of the partitions or brokers that are not what they were
+     * @param count the number of partitions or brokers that changed
      */
     record Changed(int count) implements MetadataResult {}
 
-    /** Refused: the proposer does not rule, or not any more. */
+    /** Rejected: the proposer is not the active controller. */
     record StaleController(long currentEpoch) implements MetadataResult {}
 
-    /** Refused. */
+    /** Rejected: the topic already exists. */
     record TopicExists(String name) implements MetadataResult {}
 
-    /** Refused. */
+    /** Rejected: the topic does not exist. */
     record UnknownTopic(String name) implements MetadataResult {}
 
-    /** Refused: the broker's data belongs to another cluster. */
+    /** Rejected: the broker's data belongs to another cluster. */
     record WrongCluster(String expected, String actual) implements MetadataResult {}
 
     /**
-     * Refused: another broker has registered under this id in between.
+     * Rejected: another broker has registered this id in the meantime.
      *
-     * @param by where that one serves clients
+     * @param by the client endpoint of that broker
      */
     record BrokerIdTaken(int brokerId, Endpoint by) implements MetadataResult {}
 
-    /** Refused: it makes no sense. No correct controller proposes such a command. */
+    /** Rejected: the command is invalid. A correct controller never proposes such a command. */
     record Invalid(String problem) implements MetadataResult {}
 }

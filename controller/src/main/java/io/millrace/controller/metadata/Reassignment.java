@@ -4,14 +4,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Where a partition shall be, as was said last (decision 018).
+ * The latest reassignment of a partition (decision 018).
  *
- * @param founders the brokers that its group was founded on: what a member must know that begins with nothing
- * @param target the brokers that shall hold it, the preferred leader first; empty when they do
- * @param cause why it was asked for
- * @param index of the log entry that asked for it. Names it: whoever says that it is done says which one
- * @param former brokers that earlier wishes named, of which none was reached: the group may be on them by now, so they keep what they have
- *     until this one is
+ * @param founders the brokers that the partition's group was bootstrapped on, which a member that starts empty needs to
+ *     know
+ * @param target the brokers that should host the partition, the preferred leader first; empty once the reassignment is
+ *     complete
+ * @param cause why it was started
+ * @param index the index of the metadata entry that started it, which identifies it in completion reports
+ * @param former the targets of earlier reassignments that were superseded before completing. The group may already have
+ *     moved to them, so they keep their replicas until this reassignment completes.
  */
 public record Reassignment(
         List<Integer> founders,
@@ -25,7 +27,7 @@ public record Reassignment(
         former = List.copyOf(former);
     }
 
-    /** With no earlier one that was not reached. */
+    /** Creates a reassignment that supersedes no unfinished one. */
     public Reassignment(List<Integer> founders, Optional<List<Integer>> target, ReassignmentCause cause, long index) {
         this(founders, target, cause, index, List.of());
     }

@@ -1,15 +1,18 @@
 package io.millrace.controller.metadata;
 
-/** Why a partition is to be on other brokers. */
+/** The reason for a reassignment. */
 public enum ReassignmentCause {
-    /** Somebody asked for it. */
+    /** An operator requested it. */
     REQUESTED,
-    /** One of its brokers is drained. */
+    /** One of the partition's brokers is draining. */
     DRAIN,
-    /** One of its brokers has been away for too long. If it comes back before the move is done, that is undone. */
-    LOSS,
-    /** Brokers carried unequal shares. */
+    /**
+     * One of the partition's brokers has been down for too long. The reassignment is reverted if the broker returns
+     * before it completes.
+     */
+    BROKER_LOST,
+    /** The load on the brokers was unbalanced. */
     BALANCE,
     /** An internal topic had fewer than three replicas, and the cluster has grown. */
-    GROWTH
+    CLUSTER_GROWTH
 }

@@ -14,16 +14,16 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 
 /**
- * A topic and where its partitions are.
+ * A topic and the placement of its partitions.
  *
  * @param id the index of the log entry that created it: a compact key that is unique within this cluster
- * @param uuid the topic's identity: random, and so unique across clusters (KIP-516)
- * @param replicationFactor the replica count that all partitions last had in common; see {@link
- *     #effectiveReplicationFactor}
- * @param partitions for each partition, in order, the brokers that hold a replica, the preferred leader first
- * @param settings as they were given; {@link TopicSettings} says what they mean
- * @param grown where partitions were added later: the first of them, and the index of the log entry that did it
- * @param reassignments of those partitions that ever were to move, by their number
+ * @param uuid the topic's identity, which is random and therefore unique across clusters (KIP-516)
+ * @param replicationFactor the replica count that all partitions last had in common; see
+ *     {@link #effectiveReplicationFactor}
+ * @param partitions the replicas of each partition, in order, the preferred leader first
+ * @param settings the overrides as given; {@link TopicSettings} parses them
+ * @param grown for each expansion, the first added partition and the index of the log entry that added it
+ * @param reassignments the latest reassignment of each partition that has ever had one, by partition number
  */
 public record TopicMetadata(
         String name,
@@ -41,7 +41,7 @@ public record TopicMetadata(
         reassignments = Collections.unmodifiableNavigableMap(new TreeMap<>(reassignments));
     }
 
-    /** As it is created. */
+    /** Creates the metadata of a new topic. */
     public TopicMetadata(
             String name,
             long id,
@@ -52,15 +52,15 @@ public record TopicMetadata(
         this(name, id, uuid, replicationFactor, partitions, settings, new TreeMap<>(), new TreeMap<>());
     }
 
-    /** As it is created, with no settings of its own. */
+    /** Creates the metadata of a new topic without overrides. */
     public TopicMetadata(String name, long id, UUID uuid, int replicationFactor, List<List<Integer>> partitions) {
         this(name, id, uuid, replicationFactor, partitions, new TreeMap<>());
     }
 
     /**
-     * The same topic with other settings and, behind those that there are, more partitions.
+     * Returns a copy with new settings and with partitions appended.
      *
-     * @param index of the log entry that does it
+     * @param index the index of the log entry with the change
      */
     TopicMetadata altered(NavigableMap<String, String> newSettings, List<List<Integer>> added, long index) {
         List<List<Integer>> all = new ArrayList<>(partitions);
@@ -72,13 +72,13 @@ public record TopicMetadata(
         return new TopicMetadata(name, id, uuid, replicationFactor, all, newSettings, growth, reassignments);
     }
 
-    /** The index of the log entry that made this partition. */
+    /** Returns the index of the log entry that created this partition. */
     public long createdAt(int partition) {
         Map.Entry<Integer, Long> growth = grown.floorEntry(partition);
         return growth == null ? id : growth.getValue();
     }
 
-    /** Whether the cluster itself owns this topic, as it does {@code __groups}. */
+    /** Returns whether this is an internal topic, such as {@code __groups}. */
     public boolean hasInternalName() {
         return TopicName.isInternal(name);
     }
@@ -92,7 +92,7 @@ public record TopicMetadata(
     }
 
     /**
-     * The brokers that hold a replica of it, the preferred leader first.
+     * Returns a partition's replicas, the preferred leader first.
      *
      * @throws IndexOutOfBoundsException if there is no such partition
      */
@@ -101,7 +101,7 @@ public record TopicMetadata(
     }
 
     /**
-     * The broker that should lead it if it can.
+     * Returns a partition's preferred leader.
      *
      * @throws IndexOutOfBoundsException if there is no such partition
      */
@@ -109,27 +109,30 @@ public record TopicMetadata(
         return partitions.get(partition).get(0);
     }
 
-    /** The reassignment of this partition that was asked for last, done or not; empty if none ever was. */
+    /** Returns a partition's latest reassignment, complete or not, or empty if it never had one. */
     public Optional<Reassignment> reassignment(int partition) {
         return Optional.ofNullable(reassignments.get(partition));
     }
 
-    /** The brokers that shall hold it, the preferred leader first; empty if those that hold it shall. */
+    /** Returns the target of a reassignment in progress, the preferred leader first, or empty if there is none. */
     public Optional<List<Integer>> target(int partition) {
         return reassignment(partition).flatMap(Reassignment::target);
     }
 
-    /** The brokers that hold it, or will when nothing is left to be moved; the preferred leader first. */
+    /** Returns a partition's replicas once any reassignment has completed, the preferred leader first. */
     public List<Integer> wanted(int partition) {
         return target(partition).orElseGet(() -> replicas(partition));
     }
 
-    /** The replication factor that APIs report: the smallest number of replicas that any partition has now. */
+    /** Returns the replication factor that APIs report: the smallest number of replicas that any partition has now. */
     public int effectiveReplicationFactor() {
         return partitions.stream().mapToInt(List::size).min().orElse(replicationFactor);
     }
 
-    /** How many replicas a partition gets that is added now: as many as all others, when nothing is left to be moved. */
+    /**
+     * Returns the replica count for a partition added now: the common count of the others once all reassignments have
+     * completed.
+     */
     public int replicationFactorWanted() {
         int first = wanted(0).size();
         return IntStream.range(0, partitionCount())
@@ -138,7 +141,10 @@ public record TopicMetadata(
                 : replicationFactor;
     }
 
-    /** Of the partition that has the fewest, now or when nothing is left to be moved: a move may be cancelled. */
+    /**
+     * Returns the smallest replica count of any partition, before or after its reassignment, which may still be
+     * cancelled.
+     */
     public int replicasMin() {
         return IntStream.range(0, partitionCount())
                 .map(partition ->
@@ -148,8 +154,9 @@ public record TopicMetadata(
     }
 
     /**
-     * Whether that broker runs a replica of it: those that hold it do, and those that shall; and those that should, until it is
-     * where it shall be now. Without the last, who cancels a move that is nearly done would have its only complete replicas deleted.
+     * Returns whether a broker runs a replica of the partition. This includes current replicas, target replicas, and
+     * the targets of superseded reassignments. Without the last group, cancelling a nearly finished reassignment could
+     * delete the only complete replicas.
      */
     public boolean isOn(int brokerId, int partition) {
         return replicas(partition).contains(brokerId)
@@ -161,12 +168,15 @@ public record TopicMetadata(
                         .isPresent();
     }
 
-    /** The brokers that its group was founded on, the same for ever; the first preferred leader first. */
+    /**
+     * Returns the brokers that the partition's group was bootstrapped on, the original preferred leader first. They
+     * never change.
+     */
     public List<Integer> founders(int partition) {
         return reassignment(partition).map(Reassignment::founders).orElseGet(() -> replicas(partition));
     }
 
-    /** @param index of the entry that says so */
+    /** @param index the index of the log entry that sets the targets */
     TopicMetadata withTargets(List<MetadataCommand.PartitionTarget> wishes, long index) {
         NavigableMap<Integer, Reassignment> after = new TreeMap<>(reassignments);
         for (MetadataCommand.PartitionTarget wish : wishes) {
@@ -184,7 +194,10 @@ public record TopicMetadata(
         return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, grown, after);
     }
 
-    /** Those that shall hold it no more if {@code target} is to, and may do so by now. */
+    /**
+     * Returns the earlier targets that are neither current replicas nor in {@code target}. They may already hold the
+     * partition.
+     */
     private static List<Integer> former(List<Integer> holders, Optional<Reassignment> before, List<Integer> target) {
         NavigableSet<Integer> former = new TreeSet<>();
         before.ifPresent(known -> {
@@ -196,7 +209,7 @@ public record TopicMetadata(
         return List.copyOf(former);
     }
 
-    /** The partition is where it was to go. */
+    /** Returns a copy in which the partition's reassignment is complete. */
     TopicMetadata reassigned(int partition) {
         Reassignment done = reassignment(partition).orElseThrow();
         List<List<Integer>> moved = new ArrayList<>(partitions);

@@ -15,36 +15,38 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 
 /**
- * What can be set for a topic. The metadata keeps what was given, as text; this is what that means, with the
- * defaults of this version for the rest.
+ * The parsed settings of a topic. The metadata stores the overrides as text, and this version's defaults apply to the
+ * rest.
  *
  * <pre>
- *   flush.policy        commit, interval, os      commit
- *   flush.interval.ms   1 to 3600000              1000; for the policy interval only
- *   retention.ms        1 or more, or unlimited   as its brokers are configured
- *   retention.bytes     1 or more, or unlimited   as its brokers are configured; for each replica of a partition
- *   max.message.bytes   1 to 67108864             as its brokers are configured, which is also the most
- *   compression.types   some of none, gzip,       all of them
- *                       snappy, lz4, zstd
- *   compression.type    one of compression.types  none
- *   compression.threshold.bytes    0 to 67108864     1024
- *   min.insync.replicas 1 to 100                  1; not more than the topic has replicas
- *   message.timestamp.after.max.ms 1 or more, or unlimited   3600000
- *   deduplication.window.ms        1 to 604800000, or off   off; 120000 if the other is given
- *   deduplication.window.records   1 to 1000000      none; 100000 if the other is given
+ * setting                          values                      default
+ * flush.policy                     commit, interval, os        commit
+ * flush.interval.ms                1 to 3600000                1000; only with the interval policy
+ * retention.ms                     1 or more, or unlimited     the broker's setting
+ * retention.bytes                  1 or more, or unlimited     the broker's setting; per replica
+ * max.message.bytes                1 to 67108864               the broker's setting, also the upper limit
+ * compression.types                any of none, gzip,          all
+ *                                  snappy, lz4, zstd
+ * compression.type                 one of compression.types    none
+ * compression.threshold.bytes      0 to 67108864               1024
+ * min.insync.replicas              1 to 100                    1; at most the replication factor
+ * message.timestamp.after.max.ms   1 or more, or unlimited     3600000
+ * deduplication.window.ms          1 to 604800000, or off      off; 120000 if the record limit is set
+ * deduplication.window.records     1 to 1000000                none; 100000 if the time limit is set
  * </pre>
  *
  * <p>{@link TopicDefaults} adds the broker's defaults to the settings of a new topic.
+ *
  * <p>As in Kafka, {@code -1} also means unlimited.
  *
- * @param retentionMillis how long records are kept; {@link #NO_LIMIT} for ever, empty if not given
- * @param retentionBytes how much of them each replica of a partition keeps; the same
- * @param messageBytesMax the largest record, as a batch of its own; empty if not given
- * @param compression what its batches may be compressed with
+ * @param retentionMillis how long records are kept; {@link #NO_LIMIT} for no limit, empty if not set
+ * @param retentionBytes how many bytes each replica keeps; {@link #NO_LIMIT} for no limit, empty if not set
+ * @param messageBytesMax the size limit of a record, measured as a single-record batch; empty if not set
+ * @param compression the codecs that batches may use
  * @param plainRecordCompression how the broker compresses the batches that it builds from plain records
- * @param minInSyncReplicas with fewer replicas in sync, a partition's leader among them, no records are taken
- * @param timestampAheadMillisMax how far a record's timestamp may lie in the future; {@link #NO_LIMIT}: at any time
- * @param deduplication how records are compared by content, if they are
+ * @param minInSyncReplicas the number of in-sync replicas, including the leader, below which writes are rejected
+ * @param timestampAheadMillisMax how far a record's timestamp may be in the future; {@link #NO_LIMIT} for no limit
+ * @param deduplication the content deduplication window; empty if it is off
  */
 public record TopicSettings(
         FlushPolicy flush,
@@ -57,8 +59,8 @@ public record TopicSettings(
         long timestampAheadMillisMax,
         Optional<Deduplication> deduplication) {
     /**
-     * A record is not written again while one of the same key and value is among the latest of its partition: those of the last
-     * {@code windowMillis}, but not more than {@code windowRecords}.
+     * The content deduplication window. A record is dropped if one with the same key and value is among the partition's
+     * records of the last {@code windowMillis}, limited to the latest {@code windowRecords}.
      */
     public record Deduplication(long windowMillis, int windowRecords) {}
 
@@ -72,10 +74,10 @@ public record TopicSettings(
         public static final PlainRecordCompression DEFAULT = new PlainRecordCompression(Compression.NONE, 1024);
     }
 
-    /** The same as {@code Retention.UNLIMITED}, which the metadata does not know. */
+    /** Equal to {@code Retention.UNLIMITED}, which this package cannot depend on. */
     public static final long NO_LIMIT = Long.MAX_VALUE;
 
-    /** Its name and default are Kafka's (KIP-937, KIP-1030). */
+    /** The name and default are Kafka's (KIP-937, KIP-1030). */
     public static final String TIMESTAMP_AHEAD_MAX = "message.timestamp.after.max.ms";
 
     private static final long TIMESTAMP_AHEAD_USUAL = 3_600_000;
@@ -96,7 +98,7 @@ public record TopicSettings(
     static final long DEDUPLICATION_MILLIS_USUAL = 120_000;
     private static final long DEDUPLICATION_MILLIS_MAX = 7 * 24 * 3_600_000L;
     private static final long DEDUPLICATION_RECORDS_USUAL = 100_000;
-    /** Each takes up to 64 bytes of memory, for each replica of a partition. */
+    /** Each record in the window takes up to 64 bytes of memory per replica. */
     private static final long DEDUPLICATION_RECORDS_MAX = 1_000_000;
 
     private static final List<String> NAMES = List.of(
@@ -116,7 +118,7 @@ public record TopicSettings(
     private static final String UNLIMITED = "unlimited";
     private static final String OFF = "off";
     private static final String KAFKA_UNLIMITED = "-1";
-    /** Beyond what any clock, or disk, will see. */
+    /** Larger than any realistic duration or size. */
     private static final long RETENTION_MAX = 1L << 53;
 
     public static final TopicSettings DEFAULT = new TopicSettings(
@@ -131,13 +133,13 @@ public record TopicSettings(
             Optional.empty());
 
     /**
-     * The settings that somebody gave.
+     * Parses a topic's overrides.
      *
-     * @throws IllegalArgumentException if one is unknown or makes no sense; the message says so to who gave them
+     * @throws IllegalArgumentException if a setting is unknown or invalid; the message is meant for the user
      */
     public static TopicSettings of(Map<String, String> given) {
         if (given.isEmpty()) {
-            return DEFAULT; // asked for each request of nearly every topic
+            return DEFAULT; // fast path: called on every request, and most topics have no overrides
         }
         TreeMap<String, String> left = new TreeMap<>(given);
         FlushPolicy flush = flush(left);
@@ -169,12 +171,14 @@ public record TopicSettings(
     }
 
     /**
-     * Settings of a topic after a change. Of flush.interval.ms nothing is left where another policy than interval takes its place.
+     * Returns a topic's overrides after a change. Switching away from the interval policy also removes
+     * flush.interval.ms.
      *
-     * @param before as they were given until now
-     * @param set those that somebody gives now
-     * @param reset those that are to be the default again
-     * @throws IllegalArgumentException if one is unknown, is both set and reset, or makes no sense; the message says so
+     * @param before the current overrides
+     * @param set the overrides to add or change
+     * @param reset the overrides to remove
+     * @throws IllegalArgumentException if a setting is unknown, invalid, or both set and reset; the message is meant
+     *     for the user
      */
     public static NavigableMap<String, String> altered(
             Map<String, String> before, Map<String, String> set, Collection<String> reset) {
@@ -206,7 +210,7 @@ public record TopicSettings(
 
     private static IllegalArgumentException unknown(String name) {
         return new IllegalArgumentException(
-                "there is no setting " + name + " of a topic; known are " + String.join(", ", NAMES));
+                "unknown topic setting " + name + "; valid settings are " + String.join(", ", NAMES));
     }
 
     private static PlainRecordCompression plainRecordCompression(Map<String, String> left, CompressionTypes allowed) {
@@ -228,7 +232,9 @@ public record TopicSettings(
         return new PlainRecordCompression(type, thresholdBytes);
     }
 
-    /** The codec for a batch that the broker builds from plain records, given its uncompressed size in bytes. */
+    /**
+     * Returns the codec for a batch that the broker builds from plain records, given its uncompressed size in bytes.
+     */
     public Compression compressionForPlainRecords(int batchBytes) {
         boolean skipped = batchBytes < plainRecordCompression.thresholdBytes() && compression.allow(Compression.NONE);
         return skipped ? Compression.NONE : compression.closestTo(plainRecordCompression.type());
@@ -253,7 +259,7 @@ public record TopicSettings(
         boolean timed = policy.equals(nameOf(FlushPolicy.When.INTERVAL));
         if (!timed && left.containsKey(FLUSH_INTERVAL)) {
             throw new IllegalArgumentException(
-                    FLUSH_INTERVAL + " means something with " + FLUSH_POLICY + " interval only, not with " + policy);
+                    FLUSH_INTERVAL + " applies only to " + FLUSH_POLICY + " interval, not " + policy);
         }
         if (timed) {
             return FlushPolicy.every(
@@ -263,7 +269,7 @@ public record TopicSettings(
         } else if (policy.equals(nameOf(FlushPolicy.When.COMMIT))) {
             return FlushPolicy.COMMIT;
         }
-        throw new IllegalArgumentException(FLUSH_POLICY + " is commit, interval or os, not " + policy);
+        throw new IllegalArgumentException(FLUSH_POLICY + " must be commit, interval or os, not " + policy);
     }
 
     private static OptionalLong limit(Map<String, String> left, String name) {
@@ -293,7 +299,7 @@ public record TopicSettings(
     private static long number(String name, String text, long min, long max) {
         boolean isNumber = text.matches("[0-9]{1,18}");
         if (!isNumber || Long.parseLong(text) < min || Long.parseLong(text) > max) {
-            throw new IllegalArgumentException(name + " is a number from " + min + " to " + max + ", not " + text);
+            throw new IllegalArgumentException(name + " must be a number from " + min + " to " + max + ", not " + text);
         }
         return Long.parseLong(text);
     }
@@ -302,15 +308,14 @@ public record TopicSettings(
         return when.name().toLowerCase(Locale.ROOT);
     }
 
-    /** Why a topic of which a partition has so many replicas cannot have these; empty if it can. */
+    /** Returns why these settings are invalid for this replication factor, or empty if they are valid. */
     public Optional<String> problemWith(int replicationFactor) {
         return minInSyncReplicas > replicationFactor
-                ? Optional.of(MIN_IN_SYNC + " is " + minInSyncReplicas + ", more than there are replicas: "
-                        + replicationFactor)
+                ? Optional.of(MIN_IN_SYNC + " is " + minInSyncReplicas + ", which exceeds the replication factor of " + replicationFactor)
                 : Optional.empty();
     }
 
-    /** All of them that mean something, as {@link #of} reads them. */
+    /** Returns the settings that are in effect, in the form that {@link #of} parses. */
     public NavigableMap<String, String> toMap() {
         TreeMap<String, String> all = new TreeMap<>();
         all.put(FLUSH_POLICY, nameOf(flush.when()));

@@ -1,28 +1,27 @@
 /**
- * What the cluster knows of itself – brokers, topics, who controls it – as a replicated state machine. Pure: values in,
- * values out; an ArchUnit test says so.
+ * The cluster metadata (brokers, topics and the controller) as a replicated state machine. The code is pure, which an
+ * ArchUnit test enforces.
  *
  * <pre>
- *   (index, MetadataCommand) ──▶ ClusterMetadata.apply ──▶ next ClusterMetadata + MetadataResult
+ * (index, MetadataCommand) ──▶ ClusterMetadata.apply ──▶ next ClusterMetadata + MetadataResult
  * </pre>
  *
- * <p>The commands are the entries of the Raft group {@code __metadata}. Every replica applies the same ones in the same
- * order, so what {@link io.millrace.controller.metadata.ClusterMetadata#apply} does may depend on nothing else: no clock,
- * no settings of one broker, not who is reachable just now. Whatever does depend on such things – where replicas go
- * ({@link io.millrace.controller.placement.Placement}), whether a broker's id is in use – the controller decides before it
- * proposes, and the command carries the decision.
+ * <p>The commands are the entries of the Raft group {@code __metadata}. Every replica applies them in the same order,
+ * so {@link io.millrace.controller.metadata.ClusterMetadata#apply} must not depend on anything else, such as a clock,
+ * one broker's settings or current reachability. The controller makes such decisions before it proposes, and the
+ * command carries the result. Examples are replica placement ({@link io.millrace.controller.placement.Placement}) and
+ * whether a broker id is in use.
  *
- * <p><b>Fencing.</b> Each command names the controller epoch that its proposer believes in and is refused at apply if
- * another one rules by then. A controller begins by claiming the epoch after that. So of two controllers that both
- * believe to be the only one, at most one gets anything done; and a claim that was delayed on its way cannot depose a
- * controller that claimed later.
+ * <p><b>Fencing.</b> Each command carries its proposer's controller epoch, and is rejected on apply if that is not the
+ * current epoch. A new controller starts by claiming the next epoch. If two controllers run at once, at most one can
+ * therefore make changes, and a delayed claim cannot depose a controller that claimed later.
  *
- * <p><b>Refusals are results.</b> A command that is late, stale or senseless changes nothing but the applied index, and
- * its proposer is told why. Only an entry that cannot be understood at all, or one out of order, stops a replica: going
- * on would mean to differ from the others in silence.
+ * <p><b>Rejections are results.</b> A late, stale or invalid command changes only the applied index, and its proposer
+ * receives the reason. Only an entry that cannot be decoded or is out of order stops a replica, because continuing
+ * would make it diverge silently.
  *
- * <p><b>Changing the rules.</b> As long as old entries are replayed, they must be refused or accepted as they were when
- * they were written: tighten a rule in the controller, not here.
+ * <p><b>Changing the rules.</b> Replayed entries must get the same result as when they were written. Tighten validation
+ * in the controller, not here.
  */
 @NullMarked
 package io.millrace.controller.metadata;

@@ -16,40 +16,42 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 
 /**
- * Where the replicas of new partitions go. The same metadata, brokers and weights give the same answer.
+ * Places the replicas of new partitions. The result is deterministic.
  *
- * <p>In this order of importance:
+ * <p>The goals, in order of priority:
  *
  * <ol>
- *   <li>The replicas of a partition are in as many racks as can be; of a broker that names none, nothing is known to fail with it.
- *   <li>Each broker gets as much as the others, for its capacity, counted over the whole cluster: a partition goes to the racks, and
- *       in each to the broker, that will carry the least with it. Where all weighs the same and no rack has more than another, replicas per broker then differ by
- *       at most one, or by no more than they did before.
- *   <li>Among equals, to brokers that share few partitions yet, so that the work of a broker that fails is spread over
- *       all others.
- *   <li>Preferred leaders are as even, for the brokers' capacities, as the chosen replicas allow: each new partition may push leaders of the same
- *       placement along ({@link PreferredLeaders}). On an empty cluster leaders per broker differ by at most one. By load they are spread while they lead
- *       ({@link io.millrace.controller.balance.LeaderBalancer}): nobody knows it yet.
+ *   <li>Spread a partition's replicas over as many racks as possible. A broker without a rack counts as its own failure
+ *       domain.
+ *   <li>Equalize the cluster-wide load relative to capacity. A partition goes to the racks, and within each to the
+ *       broker, with the lowest resulting load. With equal weights and equal racks, replica counts then differ by at
+ *       most one, or by no more than before.
+ *   <li>Break ties in favor of brokers that share few partitions, so that a failed broker's work is spread over all
+ *       others.
+ *   <li>Balance preferred leaders relative to capacity, as far as the chosen replicas allow. Each new partition may
+ *       shift leaders within the same placement ({@link PreferredLeaders}). On an empty cluster, leader counts differ
+ *       by at most one. The traffic of new partitions is not known yet, so
+ *       {@link io.millrace.controller.balance.LeaderBalancer} balances by load later.
  * </ol>
  */
 public final class Placement {
-    /** Ascending ids; everything below names a broker by its position here. */
+    /** Broker ids in ascending order. The other fields identify a broker by its position in this array. */
     private final int[] brokers;
 
     private final double[] capacity;
-    /** The weight of all replicas. */
+    /** The total replica weight of each broker. */
     private final double[] carried;
 
-    /** Of what is placed; it grows with the placement. */
+    /** The preferred leaders of the partitions placed so far. */
     private final PreferredLeaders leaders;
-    /** By broker; one that names none has a rack of its own, with a number that nobody else has. */
+    /** The rack number of each broker. A broker without a rack gets a unique number. */
     private final int[] rack;
 
     private final double[] rackCapacity;
     private final double[] rackCarried;
-    /** Of each replica that is placed. */
+    /** The weight of each new replica. */
     private final double weight;
-    /** How many partitions two brokers share. */
+    /** The number of partitions that each pair of brokers shares. */
     private final int[][] together;
 
     private Placement(ClusterMetadata metadata, NavigableSet<Integer> alive, ReplicaWeights weights) {
@@ -94,11 +96,11 @@ public final class Placement {
     }
 
     /**
-     * For each new partition, in order, the brokers that shall hold it, the preferred leader first.
+     * Returns the replicas of each new partition, in order, the preferred leader first.
      *
      * @param alive the brokers to choose from
-     * @param weights of the partitions that there are
-     * @throws IllegalArgumentException if there are fewer brokers than replicas of a partition, or nothing to place
+     * @param weights the weights of the existing partitions
+     * @throws IllegalArgumentException if there are fewer brokers than the replication factor, or nothing to place
      */
     public static List<List<Integer>> place(
             ClusterMetadata metadata,
@@ -131,7 +133,7 @@ public final class Placement {
         leaders.place(chosen);
     }
 
-    /** The best broker for one more replica beside those chosen already. */
+    /** Returns the best broker for the next replica, given those already chosen. */
     private int next(int[] chosen) {
         return IntStream.range(0, brokers.length)
                 .filter(at -> Arrays.stream(chosen).noneMatch(other -> other == at))

@@ -9,21 +9,23 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Which of its brokers should lead each partition, such that brokers lead even numbers for their capacity, as far as it is chosen who holds what.
+ * Chooses preferred leaders so that leader counts are even relative to capacity, for a fixed replica assignment.
  *
- * <p>Giving one partition after the other to the broker with the fewest would not achieve that, since a later partition may leave no good choice. So a broker takes one
- * more directly or by a chain of brokers that each give one to the next: the optimal semi-matching of Harvey, Ladner, Lovász and Tamir (2006), algorithm 1.
- * Where no such chain is left, no broker has more, for its capacity, than another would have with one more that it could come to so.
+ * <p>Greedily giving each partition to the broker with the fewest leaders is not enough, because a later partition may
+ * have no good choice. A broker therefore takes a leadership either directly or through a chain of brokers that each
+ * pass one to the next. This is the optimal semi-matching of Harvey, Ladner, Lovász and Tamir (2006), algorithm 1. When
+ * no improving chain remains, no broker has more leaders, relative to capacity, than a broker reachable by a chain
+ * would have with one more.
  *
- * <p>Brokers are known by their positions, partitions by the order in which they were added.
+ * <p>Brokers are identified by position, and partitions by the order in which they were added.
  */
 final class PreferredLeaders {
-    /** A partition that another of its brokers is to lead. */
+    /** A change of a partition's preferred leader. */
     record HandOver(int partition, int from, int to) {}
 
     private static final class Chain {
         final int end;
-        /** By broker the one before it; -1 at the beginning. */
+        /** Each broker's predecessor in the chain, or -1 at the start. */
         final int[] cameFrom;
 
         Chain(int end, int[] cameFrom) {
@@ -34,12 +36,12 @@ final class PreferredLeaders {
 
     private final double[] capacity;
     private final int[] leaders;
-    /** Replicas of each, the leader first. */
+    /** The replicas of each partition, the leader first. */
     private final List<int[]> partitions = new ArrayList<>();
-    /** {@code movable[a][b]}: partitions that a leads and b could; with entries that are out of date. */
+    /** {@code movable[a][b]} lists the partitions that a leads and b could lead. It may contain stale entries. */
     private final List<List<Deque<Integer>>> movable;
 
-    /** @param leaders how many each broker leads already, those included that are yet to be {@link #add}ed */
+    /** @param leaders the current leader count of each broker, including partitions still to be {@link #add}ed */
     PreferredLeaders(double[] capacity, int[] leaders) {
         this.capacity = capacity.clone();
         this.leaders = leaders.clone();
@@ -51,23 +53,23 @@ final class PreferredLeaders {
                 .toList();
     }
 
-    /** The replicas of each partition, in order, the leader first. */
+    /** Returns the replicas of each partition, in order, the leader first. */
     List<int[]> partitions() {
         return partitions;
     }
 
-    /** How many a broker would lead for its capacity. */
+    /** Returns a broker's leader count relative to its capacity if it led one more partition. */
     double withOneMore(int broker) {
         return (leaders[broker] + 1) / capacity[broker];
     }
 
-    /** One that the first of its brokers leads, and that may be handed over. */
+    /** Adds a partition that its first replica already leads. Its leader may be changed later. */
     void add(int[] replicas) {
         partitions.add(replicas.clone());
         leads(partitions.size() - 1, replicas[0]);
     }
 
-    /** One that nobody leads yet: somebody does then, and others may have been handed over for it. */
+    /** Adds a partition and chooses its leader, possibly changing the leaders of other partitions. */
     void place(int[] replicas) {
         partitions.add(replicas.clone());
         Chain chain = chainFrom(replicas);
@@ -79,8 +81,8 @@ final class PreferredLeaders {
     }
 
     /**
-     * Relieves the broker that leads most for its capacity of one partition; if that cannot be, the next. None if it is as even as it can be. Each hand-over leaves
-     * the most that a broker leads as it was, or makes it less, if they are made in this order.
+     * Returns changes that take one leadership from the most loaded broker for which that is possible, or an empty list
+     * if the balance is optimal. Applied in order, the changes never raise the maximum leader count.
      */
     List<HandOver> next() {
         List<Integer> fullestFirst = IntStream.range(0, leaders.length)
@@ -89,7 +91,7 @@ final class PreferredLeaders {
                         .thenComparing(Comparator.naturalOrder()))
                 .toList();
         for (int broker : fullestFirst) {
-            leaders[broker]--; // as if one of its partitions was to be placed anew
+            leaders[broker]--; // as if one of its partitions were being placed again
             List<HandOver> handedOver = shift(chainFrom(broker));
             if (!handedOver.isEmpty()) {
                 return handedOver;
@@ -98,7 +100,7 @@ final class PreferredLeaders {
         return List.of();
     }
 
-    /** To the broker that leads the fewest of those that can be made to lead one more; of equals by the shortest way. */
+    /** Returns a shortest chain to the reachable broker that would be least loaded with one more leadership. */
     private Chain chainFrom(int... beginnings) {
         int[] cameFrom = new int[leaders.length];
         Arrays.fill(cameFrom, -1);
@@ -113,7 +115,7 @@ final class PreferredLeaders {
                 .min()
                 .orElseThrow();
         int best = frontier.element();
-        // Breadth first. Nobody is better than the fewest leaders of all.
+        // Breadth-first search, which stops early at the global minimum.
         for (Integer at = frontier.poll(); at != null; at = frontier.poll()) {
             if (withOneMore(at) < withOneMore(best)) {
                 best = at;
@@ -132,7 +134,7 @@ final class PreferredLeaders {
         return new Chain(best, cameFrom);
     }
 
-    /** The end of the chain leads one more; the links, the last one first. */
+    /** Shifts leaderships along the chain, so that its end gains one. Returns the changes, last link first. */
     private List<HandOver> shift(Chain chain) {
         List<HandOver> links = new ArrayList<>();
         leaders[chain.end]++;

@@ -18,43 +18,47 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Decides which replicas should move so that all brokers carry about the same for their capacity, by {@link ReplicaWeights}: above all
- * when one was added, which new topics use and old ones do not. The same metadata, brokers and weights give the same moves.
+ * Plans reassignments that equalize the brokers' load relative to their capacity, using {@link ReplicaWeights}. It
+ * matters most after a broker is added, which only new topics would otherwise use. The result is deterministic.
  *
- * <p>A move takes one replica of a partition from a broker to another, such that afterwards the one carries no less than the other did, and the other clearly
- * less than the one did. So nobody ever comes to carry more than the fullest did, or less than the emptiest, and what was moved is
- * not moved back. No rack comes to have more replicas of a partition than the one had that the replica leaves. It takes the other's place in the order
- * of preferred leaders.
+ * <p>Each reassignment moves one replica. Afterwards the source must have at least the target's previous load, and the
+ * target clearly less than the source's previous load. The maximum load therefore never rises, the minimum never falls,
+ * and no replica moves back. The target's rack never ends up with more of the partition's replicas than the source's
+ * rack had. The target takes the source's position in the preferred leader order.
  *
- * <p>Before that, a partition with two replicas in one rack, while another rack has none, gives one to the emptiest broker there, whatever that one carries.
+ * <p>Rack violations are fixed first. If a partition has two replicas in one rack and none in another, one moves to the
+ * least loaded broker there, regardless of its load.
  *
- * <p>A broker without room on its disk gets nothing, but gives. Each move copies all that a replica has, so a difference of less than half a replica stays; and nothing is moved during a fault.
+ * <p>A broker with a full disk can give up replicas but receives none. A reassignment copies the whole replica, so
+ * differences below half a replica are tolerated. Nothing is reassigned during a fault.
  *
- * <p>When no replica is left to be moved, preferred leaders are evened out ({@link PreferredLeaders}), by number for the brokers' capacity as {@link Placement} does it: the order of a partition's
- * replicas becomes another, and nothing is copied.
+ * <p>When no replica is left to move, preferred leaders are balanced by count and capacity, as in {@link Placement}
+ * (see {@link PreferredLeaders}). That only reorders replicas and copies no data.
  */
 public final class ReplicaBalancer {
-    /** Worth doing without being asked, if something can be done: a broker differs by more than this part of the mean. */
+    /** A rebalance is advised if it can help and a broker's load differs from the mean by more than this fraction. */
     private static final double THRESHOLD = 0.25;
 
-    /** Of the usual weight of a replica: by so much the giver must be fuller than the taker will be. */
+    /** The source's load must exceed the target's resulting load by this fraction of the mean replica weight. */
     private static final double MARGIN = 0.5;
 
     /**
-     * What a broker has, or is to have when all that is under way is done.
+     * A broker's share once all reassignments in progress have completed.
      *
-     * @param preferred partitions that it should lead
-     * @param bytesInPerSecond that are written to its replicas, as far as leaders have reported it
-     * @param sizeBytes of its replicas, likewise
-     * @param carried by weight and for its capacity, the mean being 1
+     * @param preferred the number of partitions for which it is the preferred leader
+     * @param bytesInPerSecond the write rate of its replicas, as reported by their leaders
+     * @param sizeBytes the size of its replicas, as reported by their leaders
+     * @param carried its weighted load per unit of capacity, relative to a mean of 1
      */
     public record Share(int replicas, int preferred, long bytesInPerSecond, long sizeBytes, double carried) {}
 
     /**
-     * @param moves in the order in which they are to be made; none if brokers are even, or there is an obstacle
-     * @param obstacle why nothing may be moved; empty if it may
-     * @param before by broker, of those that may have replicas
-     * @param advised whether it is worth to do it without being asked: brokers differ much, or racks are crowded
+     * A rebalancing plan.
+     *
+     * @param moves the reassignments in execution order; empty if the cluster is balanced or rebalancing is blocked
+     * @param blockedReason why no reassignments are allowed; empty if they are
+     * @param before the share of each broker that may host replicas
+     * @param advised whether the imbalance or a rack violation justifies an automatic rebalance
      */
     public record Plan(
             List<ReplicaMove> moves,
@@ -67,7 +71,7 @@ public final class ReplicaBalancer {
         }
     }
 
-    /** @param replicas in the order of preferred leaders */
+    /** @param replicas the replicas in preferred leader order */
     private record Partition(TopicMetadata topic, int number, List<Integer> replicas, double weight) {
         PartitionId id() {
             return new PartitionId(topic.id(), number);
@@ -78,7 +82,7 @@ public final class ReplicaBalancer {
         final int id;
         final double capacity;
         final Optional<String> rack;
-        /** Of what it has: what may be taken from it. */
+        /** The broker's partitions that may be reassigned. */
         final List<Partition> movable = new ArrayList<>();
 
         double carried;
@@ -116,9 +120,9 @@ public final class ReplicaBalancer {
     private final Set<Integer> full;
     private final ReplicaWeights weights;
     private final NavigableMap<Integer, Holder> holders = new TreeMap<>();
-    /** Of some partition a replica is on its way to another broker. */
+    /** Whether any replica is being reassigned to another broker. */
     private boolean anyUnderWay;
-    /** Of some partition a replica goes to another rack. */
+    /** Whether the plan fixes a rack violation. */
     private boolean anyCrowded;
 
     private ReplicaBalancer(ClusterMetadata metadata, Set<Integer> brokers, Set<Integer> full, ReplicaWeights weights) {
@@ -146,11 +150,11 @@ public final class ReplicaBalancer {
     }
 
     /**
-     * What should be moved.
+     * Plans a rebalance.
      *
-     * @param alive brokers that can be reached
-     * @param full those that have no room on their disks
-     * @param movesMax the first of them, if there are more
+     * @param alive the reachable brokers
+     * @param full the brokers whose disks are full
+     * @param movesMax the maximum number of reassignments to return
      */
     public static Plan plan(
             ClusterMetadata metadata, Set<Integer> alive, Set<Integer> full, ReplicaWeights weights, int movesMax) {
@@ -164,7 +168,7 @@ public final class ReplicaBalancer {
         return new Plan(moves, obstacle, before, planning.shares(), advised);
     }
 
-    /** What each registered broker has, also those that are drained. */
+    /** Returns the share of every registered broker, including draining ones. */
     public static NavigableMap<Integer, Share> shares(ClusterMetadata metadata, ReplicaWeights weights) {
         return new ReplicaBalancer(metadata, metadata.brokers().keySet(), Set.of(), weights).shares();
     }
@@ -192,14 +196,14 @@ public final class ReplicaBalancer {
             }
             moves.add(take(step.get()));
         }
-        // What is under way may be moved on when it is there: until then the order would be for nothing.
+        // A replica in transit may be moved again once it arrives, so reordering before then could be wasted.
         if (moves.size() < movesMax && !anyUnderWay) {
             evenOutLeaders(moves, movesMax);
         }
         return moves;
     }
 
-    /** Of each partition one replica; if it has more that share a rack, they follow with the next plan. */
+    /** Fixes at most one rack violation per partition. Further ones are left to the next plan. */
     private void spreadOverRacks(List<ReplicaMove> moves, int movesMax) {
         for (Partition partition : movable()) {
             if (moves.size() == movesMax) {
@@ -211,7 +215,7 @@ public final class ReplicaBalancer {
                     .filter(holder -> inRackOf(holder, holder, partition) > 0)
                     .max(Comparator.comparingDouble(Holder::fullness).thenComparing(Holder::id));
             Optional<Holder> to = from.flatMap(leaves -> holders.values().stream()
-                    .filter(holder -> holder.rack.isPresent() // else perhaps nobody has said where it is
+                    .filter(holder -> holder.rack.isPresent() // a broker without a rack could be in any rack
                             && !partition.replicas().contains(holder.id)
                             && !full.contains(holder.id)
                             && inRackOf(holder, leaves, partition) == 0)
@@ -222,13 +226,12 @@ public final class ReplicaBalancer {
                         partition,
                         from.get(),
                         to.get(),
-                        "rack " + from.get().rack.orElse("") + " has two of its replicas, rack "
-                                + to.get().rack.orElse("") + " none"));
+                        "rack " + from.get().rack.orElse("") + " has two of its replicas and rack " + to.get().rack.orElse("") + " has none"));
             }
         }
     }
 
-    /** Each partition of which nothing is under way, once. */
+    /** Returns each partition that is not being reassigned, once. */
     private List<Partition> movable() {
         return holders.values().stream()
                 .flatMap(holder -> holder.movable.stream()
@@ -247,12 +250,11 @@ public final class ReplicaBalancer {
                 leaders.add(partition.replicas().stream().mapToInt(ids::indexOf).toArray()));
         Set<Integer> handedOver = new HashSet<>();
         List<PreferredLeaders.HandOver> chain = leaders.next();
-        // A partition that would be handed on is for the next plan.
+        // A second leader change for the same partition is left to the next plan.
         while (!chain.isEmpty() && chain.stream().allMatch(link -> handedOver.add(link.partition()))) {
             Holder giver = brokers.get(chain.get(chain.size() - 1).from());
             Holder taker = brokers.get(chain.get(0).to());
-            String reason = "broker " + giver.id + " is first choice for " + giver.preferred + " partitions, broker "
-                    + taker.id + " for " + taker.preferred + "; nothing is copied";
+            String reason = "broker " + giver.id + " is the preferred leader of " + giver.preferred + " partitions, broker " + taker.id + " of " + taker.preferred + "; no data is copied";
             for (PreferredLeaders.HandOver link : chain) {
                 if (moves.size() == movesMax) {
                     return;
@@ -283,7 +285,7 @@ public final class ReplicaBalancer {
                 reason);
     }
 
-    /** From the fullest that can be helped, to the emptiest that can help. */
+    /** Returns a step from the most loaded broker that can shed a replica to the least loaded one that can take it. */
     private Optional<Step> best() {
         List<Holder> byFullness = new ArrayList<>(holders.values());
         byFullness.sort(Comparator.comparingDouble(Holder::fullness).thenComparing(Holder::id));
@@ -311,7 +313,7 @@ public final class ReplicaBalancer {
                     || inRackOf(to, from, partition) > inRackOf(from, from, partition)) {
                 continue;
             }
-            // By so much, but for a factor of two, does the sum of squares become smaller.
+            // This is half the reduction in the sum of squares.
             double gain =
                     weight * (from.fullness() - to.fullness() - weight * (1 / from.capacity + 1 / to.capacity) / 2);
             boolean leads = partition.replicas().get(0) == from.id;
@@ -323,7 +325,7 @@ public final class ReplicaBalancer {
         return Optional.ofNullable(best);
     }
 
-    /** The partition's replicas in that broker's rack, but for the one that leaves. */
+    /** Counts the partition's replicas in a broker's rack, excluding the one that is leaving. */
     private long inRackOf(Holder broker, Holder leaves, Partition partition) {
         return broker.rack.isEmpty()
                 ? 0
@@ -341,7 +343,7 @@ public final class ReplicaBalancer {
         Partition partition = step.partition();
         String reason = String.format(
                 Locale.ROOT,
-                "broker %d carries %.0f %% of the mean, broker %d %.0f %%",
+                "broker %d is at %.0f%% of the mean load, broker %d at %.0f%%",
                 from.id,
                 100 * relative(from),
                 to.id,

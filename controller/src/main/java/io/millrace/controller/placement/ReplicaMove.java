@@ -5,11 +5,11 @@ import io.millrace.controller.metadata.ReassignmentCause;
 import java.util.List;
 
 /**
- * A partition that shall be on other brokers.
+ * A planned reassignment of one partition.
  *
- * @param from the brokers that hold it, or were to
- * @param to those that shall, the preferred leader first
- * @param reason in words
+ * @param from the current replicas, or the previous target
+ * @param to the target replicas, the preferred leader first
+ * @param reason a human-readable reason
  */
 public record ReplicaMove(
         String topic,
@@ -28,13 +28,13 @@ public record ReplicaMove(
         return new MetadataCommand.PartitionTarget(topic, topicId, partition, to, cause);
     }
 
-    /** For example {@code orders-0 from 1,2,3 to 1,2,4: broker 3 is drained}. */
+    /** Returns a description such as {@code orders-0 from 1,2,3 to 1,2,4: broker 3 is drained}. */
     @Override
     public String toString() {
         return topic + "-" + partition + " from " + ids(from) + " to " + ids(to) + ": " + reason;
     }
 
-    /** For example {@code 1,2,4}. */
+    /** Formats broker ids, for example {@code 1,2,4}. */
     public static String ids(List<Integer> brokers) {
         return brokers.toString().replaceAll("[\\[\\] ]", "");
     }

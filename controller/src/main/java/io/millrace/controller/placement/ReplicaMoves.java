@@ -19,18 +19,20 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * All moves that are due: off brokers that are drained, and off those that have been away for too long. Each replica goes to a broker that
- * is up and not drained: in this order of importance to one whose disk has room, to one in another rack than the partition's other replicas, if there is
- * any, to the one with the fewest replicas for its capacity, to the one with the lowest id. It takes the place of the one before it in the order of
- * preferred leaders. The same metadata and brokers give the same moves.
+ * Plans the reassignments away from draining and lost brokers. Each replica goes to a live broker that is not draining.
+ * In order of priority, it prefers free disk space, a rack without another replica of the partition, the fewest
+ * replicas relative to capacity, and the lowest id. The new broker takes the old one's position in the preferred leader
+ * order. The result is deterministic.
  *
- * <p>What is under way to a broker that must be left as well goes somewhere else; what was begun because of a broker that is
- * back now, or not drained any more, goes back. Internal topics grow to three replicas once there are three brokers.
+ * <p>A reassignment whose target must also be vacated is redirected. One whose cause has gone away, because the broker
+ * is back or no longer draining, is reverted. Internal topics grow to three replicas once there are three brokers.
  */
 public final class ReplicaMoves {
     /**
-     * @param moves in the order of topics and partitions
-     * @param stuck partitions that should move and cannot, with the reason
+     * The result of planning.
+     *
+     * @param moves the reassignments, ordered by topic and partition
+     * @param blocked the partitions that need a reassignment but cannot get one
      */
     public record Plan(List<ReplicaMove> moves, List<Stuck> stuck) {
         public Plan {
@@ -39,11 +41,11 @@ public final class ReplicaMoves {
         }
     }
 
-    /** @param why the same words for all partitions with the same reason */
+    /** @param reason identical text for all partitions with the same cause, so that they can be grouped */
     public record Stuck(String partition, String why) {}
 
     private static final int INTERNAL_REPLICAS = 3;
-    private static final String REPLACES = ", which changes a move that somebody asked for";
+    private static final String REPLACES = ", which overrides a requested reassignment";
 
     private final ClusterMetadata metadata;
     private final Set<Integer> alive;
@@ -51,7 +53,7 @@ public final class ReplicaMoves {
     private final Set<Integer> lost;
     private final NavigableSet<Integer> active;
     private final NavigableSet<Integer> candidates;
-    /** Replicas that each broker has when all is done. */
+    /** Each broker's replica count once all reassignments have completed. */
     private final Map<Integer, Integer> replicas;
 
     private final List<ReplicaMove> moves = new ArrayList<>();
@@ -69,11 +71,11 @@ public final class ReplicaMoves {
     }
 
     /**
-     * What is to be moved, as if nothing limited how much at once.
+     * Plans all needed reassignments, ignoring concurrency limits.
      *
-     * @param alive brokers that can be reached
-     * @param full those that have no room on their disks
-     * @param lost those that are given up
+     * @param alive the reachable brokers
+     * @param full the brokers whose disks are full
+     * @param lost the brokers that have been down for longer than the replacement delay
      */
     public static Plan plan(ClusterMetadata metadata, Set<Integer> alive, Set<Integer> full, Set<Integer> lost) {
         ReplicaMoves planning = new ReplicaMoves(metadata, alive, full, lost);
@@ -85,7 +87,7 @@ public final class ReplicaMoves {
         return new Plan(planning.moves, planning.stuck);
     }
 
-    /** Brokers that may be given replicas. */
+    /** Returns the brokers that may receive replicas. */
     public static NavigableSet<Integer> candidates(ClusterMetadata metadata, Set<Integer> alive) {
         NavigableSet<Integer> candidates = metadata.activeBrokers();
         candidates.retainAll(alive);
@@ -93,10 +95,11 @@ public final class ReplicaMoves {
     }
 
     /**
-     * Where each partition of a topic goes that shall have so many replicas: more go where any replica would go that has to leave its broker; of too
-     * many the first to go are those that have to anyway, then those on full disks, then those that share a rack, then those of the fullest brokers. Who should lead, should still.
+     * Returns each partition's replicas for a new replication factor. Added replicas are placed like replacements.
+     * Replicas are removed first from unavailable or draining brokers, then from full disks, then from shared racks,
+     * then from the most loaded brokers. The preferred leader is kept if it is available.
      *
-     * @param replicationFactor at least 1, and no more than there are {@link #candidates}
+     * @param replicationFactor at least 1 and at most the number of {@link #candidates}
      */
     public static List<List<Integer>> resized(
             ClusterMetadata metadata,
@@ -141,7 +144,7 @@ public final class ReplicaMoves {
                 .orElseThrow();
     }
 
-    /** How many replicas each registered broker has when all that is under way is done. */
+    /** Returns each registered broker's replica count once all reassignments in progress have completed. */
     static Map<Integer, Integer> replicasWanted(ClusterMetadata metadata) {
         Map<Integer, Integer> count = new TreeMap<>();
         metadata.brokers().keySet().forEach(broker -> count.put(broker, 0));
@@ -154,10 +157,11 @@ public final class ReplicaMoves {
     }
 
     /**
-     * Of these moves those that may begin now.
+     * Returns the reassignments that may start now.
      *
-     * @param alive brokers that can be reached: a move without a majority of those who have the records stands still, and is in nobody's way
-     * @param perBroker so many partitions may be under way to or from a broker at the same time
+     * @param alive the reachable brokers. A reassignment without a live majority of its replicas is stalled and does
+     *     not count against the limit.
+     * @param perBroker the limit on concurrent reassignments to or from one broker
      */
     public static List<ReplicaMove> dueNow(
             List<ReplicaMove> moves, ClusterMetadata metadata, Set<Integer> alive, int perBroker) {
@@ -202,14 +206,14 @@ public final class ReplicaMoves {
             topic.wanted(partition).forEach(returned::remove);
             ReassignmentCause cause =
                     topic.reassignment(partition).orElseThrow().cause();
-            String what = cause == ReassignmentCause.LOSS ? " back" : " not drained any more";
+            String what = cause == ReassignmentCause.BROKER_LOST ? " back" : " no longer draining";
             add(topic, partition, topic.replicas(partition), cause, brokers(returned) + what);
         } else if (shouldGrow(topic, partition)) {
             add(
                     topic,
                     partition,
                     resized(topic.wanted(partition), INTERNAL_REPLICAS),
-                    ReassignmentCause.GROWTH,
+                    ReassignmentCause.CLUSTER_GROWTH,
                     "an internal topic needs " + INTERNAL_REPLICAS + " replicas");
         }
     }
@@ -231,7 +235,7 @@ public final class ReplicaMoves {
     private boolean isBackAgain(TopicMetadata topic, int partition) {
         return topic.reassignment(partition)
                         .filter(known ->
-                                known.cause() == ReassignmentCause.LOSS || known.cause() == ReassignmentCause.DRAIN)
+                                known.cause() == ReassignmentCause.BROKER_LOST || known.cause() == ReassignmentCause.DRAIN)
                         .flatMap(Reassignment::target)
                         .filter(target -> !Set.copyOf(target).equals(Set.copyOf(topic.replicas(partition))))
                         .isPresent()
@@ -242,7 +246,7 @@ public final class ReplicaMoves {
         List<Integer> wanted = topic.wanted(partition);
         String name = topic.name() + "-" + partition;
         if (!hasMajority(topic.replicas(partition), alive)) {
-            stuck.add(new Stuck(name, "no majority of its replicas is up"));
+            stuck.add(new Stuck(name, "a majority of its replicas is down"));
             return;
         }
         List<Integer> to = new ArrayList<>(wanted);
@@ -253,7 +257,7 @@ public final class ReplicaMoves {
                 Optional<Integer> instead = best(to);
                 if (instead.isEmpty()) {
                     stuck.add(new Stuck(
-                            name, wanted.size() + " replicas, and no other broker for that on broker " + broker));
+                            name, wanted.size() + " replicas are needed, but no broker can replace broker " + broker));
                 } else {
                     to.set(place, instead.get());
                     left.add(broker);
@@ -265,12 +269,12 @@ public final class ReplicaMoves {
         if (!left.isEmpty()) {
             boolean isLoss = left.stream().anyMatch(lost::contains);
             boolean isAskedFor = isAskedFor(topic, partition);
-            ReassignmentCause cause = isLoss ? ReassignmentCause.LOSS : ReassignmentCause.DRAIN;
+            ReassignmentCause cause = isLoss ? ReassignmentCause.BROKER_LOST : ReassignmentCause.DRAIN;
             add(
                     topic,
                     partition,
                     to,
-                    isAskedFor ? ReassignmentCause.REQUESTED : cause, // or it would go back where it came from
+                    isAskedFor ? ReassignmentCause.REQUESTED : cause, // keeps it from being reverted later
                     brokers(left) + (isLoss ? " lost" : " drained") + (isAskedFor ? REPLACES : ""));
         }
     }
@@ -313,7 +317,7 @@ public final class ReplicaMoves {
         moves.add(new ReplicaMove(topic.name(), topic.id(), partition, topic.wanted(partition), to, cause, reason));
     }
 
-    /** {@code broker 3 is}, {@code brokers 3, 4 are}. */
+    /** Formats {@code broker 3 is} or {@code brokers 3, 4 are}. */
     private static String brokers(Set<Integer> ids) {
         String all = ids.toString().replaceAll("[\\[\\]]", "");
         return ids.size() == 1 ? "broker " + all + " is" : "brokers " + all + " are";

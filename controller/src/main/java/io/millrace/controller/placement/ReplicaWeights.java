@@ -8,16 +8,19 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * What a replica weighs for the broker that holds it: 1 for being there, and on top of that, as far as leaders have reported it, its partition's
- * part of what is written to the whole cluster and of what is kept there, half of each; as much again, in the mean over all partitions. What
- * consumers read is not in it: that is on the leader, wherever the replicas are. So an idle cluster is even by number, and the more there is in it,
- * the more that counts.
+ * The weight of each replica for placement and balancing. A replica weighs 1, plus a term for its partition's reported
+ * share of the cluster's write rate and stored bytes, each counting half. That term averages up to 1 over all
+ * partitions. Consumer traffic is excluded, because it falls on the leader wherever the replicas are. An idle cluster
+ * is therefore balanced by replica count, and load matters more as it grows.
  */
 public final class ReplicaWeights {
-    /** Nothing is known: all are alike. */
+    /** Equal weights, for use when no load is known. */
     public static final ReplicaWeights ALIKE = new ReplicaWeights(Map.of(), Map.of(), 1);
 
-    /** Below, it is too little to tell brokers apart by it: parts are of at least so much, in the whole cluster. */
+    /**
+     * Shares are computed against at least these cluster-wide totals, so that negligible load does not affect the
+     * weights.
+     */
     private static final double BYTES_PER_SECOND_MIN = 10 << 20;
 
     private static final double BYTES_KEPT_MIN = 10L << 30;
@@ -60,19 +63,19 @@ public final class ReplicaWeights {
         return known.getOrDefault(partition, 1.0);
     }
 
-    /** That is written to each replica; 0 if nothing is known. */
+    /** Returns the write rate of each replica, or 0 if it is unknown. */
     long bytesInPerSecond(PartitionId partition) {
         Situation.Led leader = led.get(partition);
         return leader == null ? 0 : leader.load().bytesInPerSecond();
     }
 
-    /** Of each replica; 0 if nothing is known. */
+    /** Returns the size of each replica, or 0 if it is unknown. */
     long sizeBytes(PartitionId partition) {
         Situation.Led leader = led.get(partition);
         return leader == null ? 0 : leader.load().sizeBytes();
     }
 
-    /** Of a partition that is yet to be: as the others are in the mean. */
+    /** Returns the mean weight, which is assumed for new partitions. */
     double usual() {
         return usual;
     }

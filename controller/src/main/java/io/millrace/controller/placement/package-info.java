@@ -1,6 +1,7 @@
 /**
- * Where replicas shall go that cannot stay where they are. Pure: metadata and who is up in, moves with their reasons out; the
- * {@link io.millrace.controller.Controller} asks again and again, and remembers nothing of it (decision 018).
+ * Replica placement and reassignment planning. The code is pure: it takes the metadata and the live brokers, and
+ * returns reassignments with their reasons. The {@link io.millrace.controller.Controller} calls it repeatedly and keeps
+ * no planning state (decision 018).
  */
 @NullMarked
 package io.millrace.controller.placement;

@@ -37,16 +37,16 @@ class LeaderBalancerTest {
         return carried.stream().mapToDouble(each -> each * each).sum();
     }
 
-    // ---------------------------------------------------------------------------------------------- what it is for
+    // Balancing
 
     @Example
-    void leadersThatAreEvenStayWhereTheyAre() {
+    void balancedLeadersAreNotTransferred() {
         assertThat(plan(new SimulatedLeaders(3, 12, 3).situation(id -> 0)).moves())
                 .isEmpty();
     }
 
     @Example
-    void afterARestartLeadershipGoesBackToThePreferredLeaderAFewAtATime() {
+    void leadershipReturnsToThePreferredLeaderInBatchesAfterARestart() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 24, 3);
         cluster.restart(2);
         LeaderBalancer.Plan first = plan(cluster.situation(id -> 0));
@@ -54,7 +54,7 @@ class LeaderBalancerTest {
                 .hasSize(3)
                 .allMatch(move -> move.to() == 2 && cluster.topic().preferredLeader(move.partition()) == 2);
         assertThat(first.moves().get(0).reason())
-                .isEqualTo("broker 1 carries 150 % of the mean, broker 2 0 % and is its preferred leader");
+                .isEqualTo("broker 1 is at 150% of the mean load, broker 2 at 0% (preferred leader)");
 
         LeaderBalancer.Plan byHand = LeaderBalancer.plan(cluster.situation(id -> 0), CALM, SETTINGS.byHand());
         byHand.moves().forEach(cluster::take);
@@ -64,7 +64,7 @@ class LeaderBalancerTest {
     }
 
     @Example
-    void whatIsBusyCountsForMoreThanWhatIsIdle() {
+    void busyPartitionsWeighMoreThanIdleOnes() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         List<PartitionId> onOne = cluster.partitions().stream()
                 .filter(id -> cluster.leaders.getOrDefault(id, 0) == 1)
@@ -80,7 +80,7 @@ class LeaderBalancerTest {
     }
 
     @Example
-    void noBrokerIsRelievedOfAPartitionThatWouldBeAsMuchForAnother() {
+    void hotPartitionIsNotTransferredIfThatOnlyMovesTheImbalance() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 3, 3);
         assertThat(plan(cluster.situation(id -> id.partition() == 0 ? 50_000_000 : 0))
                         .moves())
@@ -88,7 +88,7 @@ class LeaderBalancerTest {
     }
 
     @Example
-    void aPartitionThatWasMovedStaysForAWhile() {
+    void transferredPartitionHasACooldown() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         cluster.restart(2);
         BalanceHistory history = CALM;
@@ -105,7 +105,7 @@ class LeaderBalancerTest {
     }
 
     @Example
-    void aReplicaOnItsWayOutIsGivenNothing() {
+    void replicaBeingRemovedGetsNoLeadership() {
         SimulatedLeaders cluster = new SimulatedLeaders(4, 12, 3);
         cluster.restart(2);
         Situation now = cluster.situation(id -> 0);
@@ -136,7 +136,7 @@ class LeaderBalancerTest {
     }
 
     @Example
-    void aBrokerOfTwiceTheCapacityLeadsTwiceAsMuch() {
+    void brokerWithTwiceTheCapacityLeadsTwiceAsMany() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         Situation now = cluster.situation(id -> 0);
         BrokerRegistration strong = Samples.withCapacity(3, 2);
@@ -155,7 +155,7 @@ class LeaderBalancerTest {
     }
 
     @Example
-    void aDrainingBrokerIsGivenNothing() {
+    void drainingBrokerGetsNoLeadership() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         cluster.restart(2);
         Situation now = cluster.situation(id -> 0);
@@ -165,7 +165,7 @@ class LeaderBalancerTest {
     }
 
     @Example
-    void aBrokerWhoseDiskIsFullIsGivenNothingAndTheOthersShareWhatItHandedOver() {
+    void brokerWithAFullDiskIsExcludedFromBalancing() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         cluster.restart(2);
         cluster.full.add(2);
@@ -176,10 +176,10 @@ class LeaderBalancerTest {
         assertThat(plan(cluster.situation(id -> 0)).moves()).isNotEmpty().allMatch(move -> move.to() == 2);
     }
 
-    // ------------------------------------------------------------------------------------------------ when it waits
+    // Blocking conditions
 
     @Example
-    void nothingMovesDuringAFault() {
+    void nothingIsTransferredDuringAFault() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         cluster.restart(2);
         Situation now = cluster.situation(id -> 0);
@@ -191,28 +191,28 @@ class LeaderBalancerTest {
         TreeMap<Integer, LoadReport> withoutOne = new TreeMap<>(now.reports());
         withoutOne.remove(3);
         Situation silent = new Situation(now.metadata(), now.alive(), Set.of(), withoutOne, now.nowMillis());
-        assertThat(plan(silent).obstacle()).contains("broker 3 has not reported its load lately");
+        assertThat(plan(silent).obstacle()).contains("broker 3 has not reported its load recently");
         Situation later = new Situation(
                 now.metadata(),
                 now.alive(),
                 Set.of(),
                 now.reports(),
                 now.nowMillis() + SETTINGS.reportAgeMillisMax() + 1);
-        assertThat(plan(later).obstacle()).contains("broker 1 has not reported its load lately");
+        assertThat(plan(later).obstacle()).contains("broker 1 has not reported its load recently");
 
         assertThat(LeaderBalancer.plan(now, CALM.withBrokersChanged(now.nowMillis() - 29_999), SETTINGS)
                         .obstacle())
-                .contains("a broker has come or gone a short time ago");
+                .contains("a broker joined or left recently");
         assertThat(LeaderBalancer.plan(now, CALM.withMoved(new PartitionId(99, 0), now.nowMillis()), SETTINGS)
                         .obstacle())
-                .contains("broker 1 has not reported its load lately");
+                .contains("broker 1 has not reported its load recently");
 
         cluster.leaders.remove(cluster.partitions().get(7));
         assertThat(plan(cluster.situation(id -> 0)).obstacle()).contains("partition orders-7 has no leader");
     }
 
     @Example
-    void nothingMovesWhileAReplicaIsBehind() {
+    void nothingIsTransferredWhileAReplicaIsBehind() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 3, 3);
         Situation now = cluster.situation(id -> 0);
         TreeMap<Integer, LoadReport> reports = new TreeMap<>();
@@ -234,10 +234,10 @@ class LeaderBalancerTest {
                 .contains("a replica of partition orders-0 is behind");
     }
 
-    // ------------------------------------------------------------------------------------------------- what holds
+    // Properties
 
     @Property(tries = 500)
-    void whateverTheClusterMovesAreFewAllowedAndMakeItMoreEven(@ForAll long seed) {
+    void transfersAreBoundedValidAndImproveTheBalance(@ForAll long seed) {
         Random random = new Random(seed);
         int brokers = 1 + random.nextInt(6);
         SimulatedLeaders cluster =
@@ -265,7 +265,7 @@ class LeaderBalancerTest {
         }
         assertThat(sumOfSquares(plan.carriedAfter().values()))
                 .isLessThanOrEqualTo(plan.moves().isEmpty() ? before : before - 1e-9);
-        // What it said it would come to is what it comes to.
+        // The predicted loads match the actual ones.
         LeaderBalancer.Plan next = plan(cluster.situation(id -> load.getOrDefault(id, 0L)));
         plan.carriedAfter()
                 .forEach((broker, carried) ->
@@ -273,11 +273,11 @@ class LeaderBalancerTest {
     }
 
     /**
-     * Half an hour of virtual time, a cycle every ten seconds: load that is skewed, noisy, and after ten minutes lies elsewhere; and
-     * a broker that restarts after two.
+     * Simulates 30 minutes with a cycle every ten seconds. The load is skewed and noisy, and shifts after ten minutes.
+     * One broker restarts after two minutes.
      */
     @Property(tries = 100)
-    void itComesToAnEndWhateverTheLoadDoes(@ForAll long seed) {
+    void balancingConvergesUnderNoisyShiftingLoad(@ForAll long seed) {
         Random random = new Random(seed);
         SimulatedLeaders cluster = new SimulatedLeaders(3 + random.nextInt(3), 20 + random.nextInt(60), 3);
         Map<PartitionId, Double> mean = new HashMap<>();
@@ -294,7 +294,7 @@ class LeaderBalancerTest {
             } else if (cycle == 60) {
                 skew(cluster, mean, random);
             }
-            // What is left of noise when it is smoothed over half a minute.
+            // The noise that remains after smoothing over 30 seconds.
             Situation now =
                     cluster.situation(id -> Math.round(mean.getOrDefault(id, 0.0) * (0.9 + 0.2 * random.nextDouble())));
             LeaderBalancer.Plan plan = LeaderBalancer.plan(now, history, SETTINGS);
@@ -306,11 +306,11 @@ class LeaderBalancerTest {
                 moves.add(cluster.nowMillis - begunMillis);
             }
         }
-        // Noise that crosses the threshold is answered, a few times by a move or two; what goes to and fro would go on.
+        // Noise that crosses the threshold may cause a few transfers. Oscillation would cause many more.
         assertThat(moves.stream().filter(at -> at > 20 * MINUTE))
-                .as("moves in the last ten minutes")
+                .as("transfers in the last ten minutes")
                 .hasSizeLessThanOrEqualTo(2 * SETTINGS.movesMax());
-        assertThat(moved.values()).as("times that one partition was moved").allMatch(times -> {
+        assertThat(moved.values()).as("transfer times of each partition").allMatch(times -> {
             for (int i = 1; i < times.size(); i++) {
                 if (times.get(i) - times.get(i - 1) < SETTINGS.stayMillis()) {
                     return false;
@@ -318,10 +318,13 @@ class LeaderBalancerTest {
             }
             return times.size() <= 5;
         });
-        assertThat(evenOrNothingWouldHelp(cluster, mean)).as("even in the end").isTrue();
+        assertThat(evenOrNothingWouldHelp(cluster, mean)).as("balanced at the end").isTrue();
     }
 
-    /** Nothing would: whoever took a partition over would carry about what the one did that leads it, or more. */
+    /**
+     * Returns whether the cluster is balanced, or every transfer would leave the target about as loaded as the source
+     * was.
+     */
     private static boolean evenOrNothingWouldHelp(SimulatedLeaders cluster, Map<PartitionId, Double> load) {
         double all = load.values().stream().mapToDouble(Double::doubleValue).sum();
         Map<PartitionId, Double> weights = new HashMap<>();
@@ -339,7 +342,7 @@ class LeaderBalancerTest {
                 });
     }
 
-    /** A few partitions have most of it. */
+    /** Assigns most of the load to a few partitions. */
     private static void skew(SimulatedLeaders cluster, Map<PartitionId, Double> mean, Random random) {
         List<PartitionId> order = new ArrayList<>(cluster.partitions());
         Collections.shuffle(order, random);

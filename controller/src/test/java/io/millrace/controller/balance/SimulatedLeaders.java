@@ -16,14 +16,14 @@ import java.util.TreeSet;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
 
-/** A cluster of which only the leaders and what passes there are of interest. */
+/** A simulated cluster that models only the leaders and their load. */
 public final class SimulatedLeaders {
     static final String TOPIC = "orders";
 
     public final ClusterMetadata metadata;
     public final NavigableSet<Integer> alive;
     public final Map<PartitionId, Integer> leaders = new HashMap<>();
-    /** Brokers whose disks are. */
+    /** The brokers whose disks are full. */
     final Set<Integer> full = new TreeSet<>();
 
     long nowMillis = 1_000_000;
@@ -53,7 +53,7 @@ public final class SimulatedLeaders {
                 .toList();
     }
 
-    /** Half of what it led is led by one of the others, half by the next. */
+    /** Simulates a restart by spreading the broker's leaderships over the other replicas. */
     void restart(int broker) {
         int[] given = new int[1];
         for (PartitionId id : partitions()) {
@@ -71,7 +71,7 @@ public final class SimulatedLeaders {
         leaders.put(move.id(), move.to());
     }
 
-    /** Every broker has just reported. */
+    /** Returns the balancer's input with a fresh report from every broker. */
     public Situation situation(ToLongFunction<PartitionId> bytesPerSecond) {
         TreeMap<Integer, LoadReport> reports = new TreeMap<>();
         for (int broker : alive) {

@@ -10,25 +10,28 @@ class SituationTest {
     private final SimulatedLeaders cluster = new SimulatedLeaders(3, 6, 3);
 
     @Test
-    void whatIsLedAndHasEverythingIsNeitherUnderReplicatedNorWithoutLeader() {
+    void healthyPartitionsAreNeitherOfflineNorUnderReplicated() {
         Situation situation = cluster.situation(id -> 0);
 
-        assertThat(situation.withoutLeader()).isZero();
+        assertThat(situation.offlinePartitions()).isZero();
         assertThat(situation.underReplicated()).isZero();
     }
 
     @Test
-    void whatNobodyLeadsIsUnderReplicatedToo() {
+    void offlinePartitionIsAlsoUnderReplicated() {
         cluster.leaders.remove(cluster.partitions().get(0));
         Situation situation = cluster.situation(id -> 0);
 
-        assertThat(situation.withoutLeader()).isEqualTo(1);
+        assertThat(situation.offlinePartitions()).isEqualTo(1);
         assertThat(situation.underReplicated()).isEqualTo(1);
     }
 
-    /** Partitions with one or two replicas have no other leader when theirs dies, and nobody who says so. */
+    /**
+     * A partition with one or two replicas elects no new leader when its leader dies, so no newer report replaces the
+     * old one.
+     */
     @Test
-    void whatABrokerLedThatIsAwayHasNoLeader() {
+    void partitionsLedByAnUnreachableBrokerAreOffline() {
         Situation all = cluster.situation(id -> 0);
         TreeSet<Integer> others = new TreeSet<>(Set.of(2, 3));
         Situation situation = new Situation(all.metadata(), others, Set.of(), all.reports(), all.nowMillis());
@@ -36,7 +39,7 @@ class SituationTest {
         int led = (int) all.led().values().stream()
                 .filter(leader -> leader.broker() == 1)
                 .count();
-        assertThat(situation.withoutLeader()).isEqualTo(led).isPositive();
+        assertThat(situation.offlinePartitions()).isEqualTo(led).isPositive();
         assertThat(situation.underReplicated()).isEqualTo(led);
     }
 }

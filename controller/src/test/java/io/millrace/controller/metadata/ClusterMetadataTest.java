@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class ClusterMetadataTest {
 
     @Test
-    void theFirstClaimFoundsTheCluster() {
+    void firstClaimSetsTheClusterId() {
         Applied applied = ClusterMetadata.EMPTY.apply(1, new MetadataCommand.ClaimController(0, 7, "abc"));
 
         assertThat(applied.result()).isEqualTo(new MetadataResult.Claimed(1, "abc"));
@@ -34,7 +34,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void laterClaimsKeepTheClustersId() {
+    void laterClaimsKeepTheClusterId() {
         Applied applied = cluster().apply(2, new MetadataCommand.ClaimController(1, 2, "other"));
 
         assertThat(applied.result()).isEqualTo(new MetadataResult.Claimed(2, "c"));
@@ -43,7 +43,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aClaimThatWasOvertakenDeposesNobody() {
+    void staleClaimDoesNotDeposeTheController() {
         ClusterMetadata ruled = apply(cluster(), new MetadataCommand.ClaimController(1, 2, "x"));
 
         Applied late = ruled.apply(3, new MetadataCommand.ClaimController(1, 3, "x"));
@@ -53,7 +53,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void whileNobodyRulesNothingButAClaimIsApplied() {
+    void onlyAClaimIsAppliedInEpochZero() {
         assertThat(ClusterMetadata.EMPTY.apply(1, register(0, 1)).result())
                 .isEqualTo(new MetadataResult.StaleController(0));
     }
@@ -87,7 +87,7 @@ class ClusterMetadataTest {
         return Stream.concat(
                 all,
                 Stream.of(
-                        settings(OptionalInt.of(2), Map.of("moves-per-broker", "3")),
+                        settings(OptionalInt.of(2), Map.of("reassignment.max-per-broker", "3")),
                         new MetadataCommand.SetRebalancing(1, true),
                         new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(1, 2)), new TreeSet<>())));
     }
@@ -97,14 +97,14 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void everyKindOfCommandIsTriedBelow() {
+    void everyCommandTypeIsCovered() {
         assertThat(commandsOfEpochOne().map(Object::getClass))
                 .containsExactlyInAnyOrder(MetadataCommand.class.getPermittedSubclasses());
     }
 
     @ParameterizedTest
     @MethodSource("commandsOfEpochOne")
-    void aCommandOfTheRulingControllerIsApplied(MetadataCommand command) {
+    void commandFromTheActiveControllerIsApplied(MetadataCommand command) {
         ClusterMetadata metadata = apply(clusterWithOrders(), register(1, 4));
         assertThat(metadata.apply(7, command).result())
                 .isInstanceOfAny(
@@ -119,7 +119,7 @@ class ClusterMetadataTest {
 
     @ParameterizedTest
     @MethodSource("commandsOfEpochOne")
-    void aCommandOfADeposedControllerChangesNothing(MetadataCommand command) {
+    void commandFromADeposedControllerChangesNothing(MetadataCommand command) {
         ClusterMetadata ruledByAnother = apply(clusterWithOrders(), new MetadataCommand.ClaimController(1, 2, "c"));
 
         Applied applied = ruledByAnother.apply(7, command);
@@ -133,7 +133,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void thatReplicasAreEvenedOutIsRememberedAcrossControllersUntilItEnds() {
+    void rebalancingFlagSurvivesControllerChangesUntilCleared() {
         ClusterMetadata begun = apply(clusterWithOrders(), new MetadataCommand.SetRebalancing(1, true));
         ClusterMetadata inherited = apply(begun, new MetadataCommand.ClaimController(1, 2, "c"));
         for (MetadataCommand command : List.of(
@@ -155,7 +155,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aTopicIsCreatedOnce() {
+    void topicIsCreatedOnlyOnce() {
         ClusterMetadata metadata = clusterWithOrders();
 
         assertThat(metadata.topic("orders"))
@@ -166,7 +166,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aTopicKnowsWhenEachOfItsPartitionsWasMade() {
+    void topicRecordsTheCreationIndexOfEachPartition() {
         ClusterMetadata grown = alter(alter(clusterWithOrders(), List.of(List.of(2, 3))), List.of());
         ClusterMetadata twice = alter(grown, List.of(List.of(1, 3), List.of(2, 1)));
         TopicMetadata topic = twice.topic("orders").orElseThrow();
@@ -182,7 +182,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aTopicDoesNotGrowBeyondWhatTopicsMayHave() {
+    void invalidPartitionAdditionIsRejected() {
         List<List<Integer>> tooMany = Collections.nCopies(ClusterMetadata.PARTITIONS_PER_TOPIC_MAX - 1, List.of(1, 2));
         assertThat(clusterWithOrders()
                         .apply(6, new MetadataCommand.AlterTopic(1, "orders", 5, new TreeMap<>(), tooMany))
@@ -195,7 +195,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void anAlterationSparesALaterTopicOfTheSameName() {
+    void alterationDoesNotAffectARecreatedTopic() {
         assertThat(clusterWithOrders()
                         .apply(6, new MetadataCommand.AlterTopic(1, "orders", 4, new TreeMap<>(), List.of()))
                         .result())
@@ -203,7 +203,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void producerIdsAreAllocatedOnce() {
+    void producerIdBlocksDoNotOverlap() {
         MetadataCommand allocate = new MetadataCommand.AllocateProducerIds(1, 2);
         Applied first = clusterWithOrders().apply(6, allocate);
 
@@ -213,7 +213,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aTopicCreatedAgainHasAnotherId() {
+    void recreatedTopicHasANewId() {
         ClusterMetadata deleted = apply(clusterWithOrders(), new MetadataCommand.DeleteTopic(1, "orders", 5));
         ClusterMetadata again = apply(deleted, Samples.createTopic(1, "orders", 1, List.of(List.of(1))));
 
@@ -222,7 +222,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void deletingATopicSparesALaterOneOfTheSameName() {
+    void deletionDoesNotAffectARecreatedTopic() {
         assertThat(clusterWithOrders()
                         .apply(6, new MetadataCommand.DeleteTopic(1, "orders", 4))
                         .result())
@@ -246,7 +246,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aPartitionIsOnItsOldAndItsNewBrokersUntilItsMoveIsDone() {
+    void partitionIsOnOldAndNewBrokersUntilItsReassignmentCompletes() {
         ClusterMetadata moving = apply(clusterWithOrders(), reassign(1, 1, 2, 3));
         TopicMetadata topic = orders(moving);
 
@@ -260,13 +260,13 @@ class ClusterMetadataTest {
         assertThat(moved.replicas(1)).containsExactly(2, 3);
         assertThat(moved.target(1)).isEmpty();
         assertThat(moved.isOn(1, 1)).isFalse();
-        assertThat(moved.founders(1)).as("for ever").containsExactly(3, 1);
+        assertThat(moved.founders(1)).as("never changes").containsExactly(3, 1);
         assertThat(moved.replicas(0)).containsExactly(1, 2);
     }
 
-    /** Its group may be there and nowhere else by then: found by {@code ClusterSimulation}. */
+    /** Regression test from {@code ClusterSimulation}: by then the group may exist only on the cancelled target. */
     @Test
-    void whereAMoveWentThatIsCancelledReplicasStayUntilThePartitionIsBack() {
+    void cancelledTargetKeepsItsReplicasUntilAReassignmentCompletes() {
         ClusterMetadata moving = apply(apply(clusterWithOrders(), register(1, 4)), reassign(1, 1, 2, 4));
         ClusterMetadata cancelled = apply(moving, reassign(1, 1, 3, 1));
         assertThat(List.of(1, 2, 3, 4)).allMatch(broker -> orders(cancelled).isOn(broker, 1));
@@ -281,7 +281,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aLateWordThatAnEarlierMoveIsDoneDoesNotEndALaterOne() {
+    void lateCompletionOfAnEarlierReassignmentIsIgnored() {
         ClusterMetadata moving = apply(apply(clusterWithOrders(), reassign(1, 1, 2, 3)), reassign(1, 1, 3, 1));
 
         Applied late = moving.apply(8, complete(1, 1, 6));
@@ -294,7 +294,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void theReplicationFactorIsThatOfAllPartitionsWhenAllHaveAnother() {
+    void replicationFactorChangesOnceAllPartitionsHaveTheNewCount() {
         ClusterMetadata metadata = apply(clusterWithOrders(), reassign(1, 0, 1, 2, 3));
         metadata = apply(metadata, reassign(1, 1, 3, 2, 1));
         metadata = apply(metadata, complete(1, 0, 6));
@@ -304,7 +304,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void reassigningIsAllOrNothing() {
+    void reassignmentIsAllOrNothing() {
         MetadataCommand half = new MetadataCommand.ReassignPartitions(
                 1,
                 List.of(
@@ -325,12 +325,12 @@ class ClusterMetadataTest {
                 new MetadataCommand.SetBrokerState(1, 9, BrokerState.DRAINING),
                 new MetadataCommand.UnregisterBroker(1, 9),
                 new MetadataCommand.UnregisterBroker(1, 2),
-                settings(OptionalInt.of(9), Map.of("moves-per-broker", "3")));
+                settings(OptionalInt.of(9), Map.of("reassignment.max-per-broker", "3")));
     }
 
     @ParameterizedTest
     @MethodSource("senselessMoves")
-    void aSenselessMoveIsRefused(MetadataCommand command) {
+    void invalidReassignmentOrBrokerChangeIsRejected(MetadataCommand command) {
         ClusterMetadata metadata = clusterWithOrders();
 
         Applied applied = metadata.apply(6, command);
@@ -340,14 +340,14 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aBrokerThatIsToGetAReplicaCannotLeave() {
+    void reassignmentTargetCannotBeUnregistered() {
         ClusterMetadata metadata = apply(apply(clusterWithOrders(), register(1, 4)), reassign(1, 0, 1, 4));
         assertThat(metadata.apply(8, new MetadataCommand.UnregisterBroker(1, 4)).result())
                 .isInstanceOf(MetadataResult.Invalid.class);
     }
 
     @Test
-    void aDrainingBrokerStaysThatWhenItComesBackUntilItLeavesOrIsActiveAgain() {
+    void drainingStateSurvivesReregistrationUntilUndrainedOrUnregistered() {
         ClusterMetadata draining = apply(
                 apply(clusterWithOrders(), register(1, 4)),
                 new MetadataCommand.SetBrokerState(1, 4, BrokerState.DRAINING));
@@ -362,7 +362,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void whatABrokerHasOfItsOwnGoesBeforeWhatAllHaveUntilItLeaves() {
+    void brokerOverridesTakePrecedenceAndAreRemovedWithTheBroker() {
         ClusterMetadata metadata = apply(clusterWithOrders(), register(1, 4));
         metadata = apply(metadata, settings(OptionalInt.empty(), Map.of("a", "all", "b", "all")));
         metadata = apply(metadata, settings(OptionalInt.of(4), Map.of("b", "own", "c", "own")));
@@ -407,7 +407,7 @@ class ClusterMetadataTest {
 
     @ParameterizedTest
     @MethodSource("senselessCommands")
-    void aSenselessCommandIsRefusedByTheStateMachineToo(MetadataCommand command) {
+    void invalidCommandIsRejectedByTheStateMachine(MetadataCommand command) {
         ClusterMetadata metadata = cluster(1, 2, 3);
 
         Applied applied = metadata.apply(5, command);
@@ -417,7 +417,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aBrokerOfAnotherClusterIsNotLetIn() {
+    void brokerFromAnotherClusterIsRejected() {
         assertThat(cluster()
                         .apply(
                                 2,
@@ -428,7 +428,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aBrokerMayComeBackWithAnotherAddress() {
+    void brokerMayReregisterWithANewAddress() {
         BrokerRegistration moved = new BrokerRegistration(
                 1, "directory-1", new Endpoint("elsewhere", 1), new Endpoint("elsewhere", 2), Optional.empty());
 
@@ -439,8 +439,8 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void ofTwoBrokersWithTheSameIdOneIsLetIn() {
-        // Both were decided when nobody was registered yet.
+    void onlyOneOfTwoBrokersWithTheSameIdIsRegistered() {
+        // Both registrations were decided before either was applied.
         assertThat(cluster(1)
                         .apply(
                                 3,
@@ -451,7 +451,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void aBrokerWithANewDiskReplacesTheOneThatTheControllerMeant() {
+    void newDirectoryReplacesTheOneNamedInTheCommand() {
         ClusterMetadata metadata = apply(
                 cluster(1),
                 new MetadataCommand.RegisterBroker(
@@ -461,7 +461,7 @@ class ClusterMetadataTest {
     }
 
     @Test
-    void anEntryOutOfOrderIsNeverApplied() {
+    void outOfOrderEntryIsNeverApplied() {
         ClusterMetadata metadata = cluster(1);
 
         assertThatThrownBy(() -> metadata.skip(2)).isInstanceOf(IllegalStateException.class);

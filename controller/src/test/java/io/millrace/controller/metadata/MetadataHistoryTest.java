@@ -21,16 +21,19 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.statistics.Statistics;
 
-/** Several controllers that all believe to rule, one log, and replicas that read it at different speeds. */
+/**
+ * Simulates several controllers that all consider themselves active, one log, and replicas that read it at different
+ * speeds.
+ */
 class MetadataHistoryTest {
     private static final int CONTROLLERS = 3;
     private static final int ENTRIES = 500;
 
-    /** Decides by a state that may be old, and its commands may wait before they get into the log. */
+    /** A controller that decides on possibly stale state. Its commands may be delayed before they reach the log. */
     private static final class RivalController {
         final int brokerId;
         ClusterMetadata known = ClusterMetadata.EMPTY;
-        /** That it believes to rule in; 0: none. */
+        /** The epoch it believes it owns, or 0. */
         long epoch;
 
         RivalController(int brokerId) {
@@ -69,7 +72,7 @@ class MetadataHistoryTest {
                     new MetadataCommand.SetBrokerSettings(
                             epoch,
                             random.nextBoolean() ? OptionalInt.empty() : OptionalInt.of(broker),
-                            new TreeMap<>(Map.of("moves-per-broker", "" + random.nextInt(3))));
+                            new TreeMap<>(Map.of("reassignment.max-per-broker", "" + random.nextInt(3))));
                 case 45, 46 -> new MetadataCommand.SetVoters(epoch, new TreeSet<>(List.of(broker)), new TreeSet<>());
                 case 43, 44 -> new MetadataCommand.SetRebalancing(epoch, random.nextBoolean());
                 default ->
@@ -82,7 +85,7 @@ class MetadataHistoryTest {
             return known.topic(name).map(TopicMetadata::id).orElse(1L);
         }
 
-        /** Of all its partitions; now and then another move than the last. */
+        /** Returns completion reports for all of a topic's reassignments, sometimes with a stale index. */
         private List<MetadataCommand.PartitionReassigned> done(Random random, String topic, long topicId) {
             return known.topic(topic).map(TopicMetadata::reassignments).orElse(new TreeMap<>()).entrySet().stream()
                     .map(open -> new MetadataCommand.PartitionReassigned(
@@ -90,7 +93,7 @@ class MetadataHistoryTest {
                     .toList();
         }
 
-        /** Sensible or not. */
+        /** Returns random targets, which may be invalid. */
         private List<MetadataCommand.PartitionTarget> targets(Random random, String topic, long topicId) {
             List<MetadataCommand.PartitionTarget> targets = new ArrayList<>();
             for (int i = random.nextInt(2); i >= 0; i--) {
@@ -129,7 +132,7 @@ class MetadataHistoryTest {
             delayed.add(controller.next(random));
             MetadataCommand command = delayed.remove(random.nextInt(delayed.size()));
             if (random.nextInt(20) == 0) {
-                delayed.add(command); // sent once more
+                delayed.add(command); // delivered twice
             }
             log.add(MetadataCodec.encode(command));
             ClusterMetadata before = states.get(states.size() - 1);
@@ -164,18 +167,18 @@ class MetadataHistoryTest {
                     .forEach(topic -> checkMoves(before.topic(topic.name()).orElse(topic), topic));
         }
 
-        // Else this history would show nothing.
-        Statistics.label("controllers ruled and topics came and went")
+        // Make sure that the generated histories are meaningful.
+        Statistics.label("controllers changed and topics were created and deleted")
                 .collect(states.get(ENTRIES).controllerEpoch() > 2 && topicIds.size() > 2)
                 .coverage(coverage -> coverage.check(true).percentage(share -> share > 75));
-        Statistics.label("partitions moved")
+        Statistics.label("partitions were reassigned")
                 .collect(states.stream()
                         .flatMap(state -> state.topics().values().stream())
                         .anyMatch(topic -> topic.reassignments().values().stream()
                                 .anyMatch(done -> done.target().isEmpty())))
                 .coverage(coverage -> coverage.check(true).percentage(share -> share > 8));
 
-        // A replica that starts late and reads what is on disk comes to the same state at every index.
+        // A replica that starts late and replays the log reaches the same state at every index.
         ClusterMetadata replica = ClusterMetadata.EMPTY;
         for (Payload entry : log) {
             replica = replica.apply(replica.appliedIndex() + 1, MetadataCodec.decode(entry))
@@ -195,7 +198,10 @@ class MetadataHistoryTest {
         return holders;
     }
 
-    /** No broker is named twice; replicas change only to what was the target; founders never. */
+    /**
+     * Checks that no broker is listed twice, that replicas change only to the target, and that bootstrap replicas never
+     * change.
+     */
     private static void checkMoves(TopicMetadata before, TopicMetadata after) {
         for (int partition = 0; partition < after.partitionCount(); partition++) {
             assertThat(after.replicas(partition)).doesNotHaveDuplicates().isNotEmpty();

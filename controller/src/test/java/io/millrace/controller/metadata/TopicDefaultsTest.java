@@ -19,13 +19,13 @@ class TopicDefaultsTest {
     }
 
     @Test
-    void anUnconfiguredBrokerAddsNothing() {
+    void unconfiguredBrokerAddsNothing() {
         assertThat(new TopicDefaults(0, PlainRecordCompression.DEFAULT, false).applyTo(Map.of()))
                 .isEmpty();
     }
 
     @Test
-    void aTopicCanTurnOffEachDefault() {
+    void topicCanTurnOffEachDefault() {
         assertThat(created(Map.of(
                         "flush.policy", "commit",
                         "compression.type", "none",
@@ -35,7 +35,7 @@ class TopicDefaultsTest {
     }
 
     @Test
-    void aTopicCanOverridePartOfADefault() {
+    void topicCanOverridePartOfADefault() {
         assertThat(created(Map.of("flush.interval.ms", "9")).flush()).isEqualTo(FlushPolicy.every(9));
         assertThat(created(Map.of("flush.policy", "interval")).flush()).isEqualTo(FlushPolicy.every(250));
         assertThat(created(Map.of("flush.policy", "os")).flush()).isEqualTo(FlushPolicy.OS);
@@ -46,7 +46,7 @@ class TopicDefaultsTest {
     }
 
     @Test
-    void theCodecIsAlwaysOneThatTheTopicAllows() {
+    void codecIsAlwaysOneThatTheTopicAllows() {
         assertThat(created(Map.of()).compressionForPlainRecords(499)).isEqualTo(Compression.NONE);
         assertThat(created(Map.of()).compressionForPlainRecords(500)).isEqualTo(Compression.ZSTD);
         assertThat(created(Map.of("compression.types", "none")).compressionForPlainRecords(500))

@@ -16,13 +16,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class TopicSettingsTest {
     @Test
-    void whatIsNotSetIsAsItAlwaysWas() {
+    void defaultFlushPolicyIsCommit() {
         assertThat(TopicSettings.DEFAULT.flush()).isEqualTo(FlushPolicy.COMMIT);
         assertThat(TopicSettings.DEFAULT.toMap()).isEqualTo(Map.of("flush.policy", "commit"));
     }
 
     @Test
-    void recordsCanBeForcedLater() {
+    void flushPolicyCanBeRelaxed() {
         assertThat(TopicSettings.of(Map.of("flush.policy", "os")).flush()).isEqualTo(FlushPolicy.OS);
         assertThat(TopicSettings.of(Map.of("flush.policy", "interval")).toMap())
                 .isEqualTo(Map.of("flush.policy", "interval", "flush.interval.ms", "1000"));
@@ -32,7 +32,7 @@ class TopicSettingsTest {
     }
 
     @Test
-    void recordsCanBeKeptForAWhile() {
+    void retentionCanBeLimited() {
         assertThat(TopicSettings.DEFAULT.retentionMillis()).isEmpty();
         assertThat(TopicSettings.DEFAULT.retentionBytes()).isEmpty();
         TopicSettings given = TopicSettings.of(Map.of("retention.ms", "60000", "retention.bytes", "unlimited"));
@@ -50,7 +50,7 @@ class TopicSettingsTest {
     }
 
     @Test
-    void recordsCanBeComparedByContent() {
+    void deduplicationCanBeEnabledByEitherLimit() {
         assertThat(TopicSettings.DEFAULT.deduplication()).isEmpty();
         assertThat(TopicSettings.of(Map.of("deduplication.window.ms", "60000")).toMap())
                 .containsEntry("deduplication.window.ms", "60000")
@@ -60,7 +60,7 @@ class TopicSettingsTest {
     }
 
     @Test
-    void recordsMayBeAnHourAheadUnlessItIsSaidOtherwise() {
+    void timestampsMayBeAnHourAheadByDefault() {
         assertThat(TopicSettings.DEFAULT.timestampAheadMillisMax()).isEqualTo(3_600_000);
         TopicSettings any = TopicSettings.of(Map.of("message.timestamp.after.max.ms", "unlimited"));
         assertThat(any.timestampAheadMillisMax()).isEqualTo(TopicSettings.NO_LIMIT);
@@ -68,14 +68,14 @@ class TopicSettingsTest {
     }
 
     @Test
-    void messagesCanBeKeptSmall() {
+    void messageSizeCanBeLimited() {
         assertThat(TopicSettings.DEFAULT.messageBytesMax()).isEmpty();
         assertThat(TopicSettings.of(Map.of("max.message.bytes", "1000")).toMap())
                 .containsEntry("max.message.bytes", "1000");
     }
 
     @Test
-    void aChangeLeavesTheRestAsItWas() {
+    void alterationKeepsOtherSettings() {
         Map<String, String> before = Map.of("retention.ms", "5", "flush.policy", "interval", "flush.interval.ms", "7");
 
         assertThat(TopicSettings.altered(before, Map.of("retention.ms", "6", "flush.interval.ms", "8"), List.of()))
@@ -85,7 +85,7 @@ class TopicSettingsTest {
     }
 
     @Test
-    void theIntervalGoesWithItsPolicy() {
+    void flushIntervalIsRemovedWithItsPolicy() {
         Map<String, String> before = Map.of("flush.policy", "interval", "flush.interval.ms", "7");
 
         assertThat(TopicSettings.altered(before, Map.of("flush.policy", "os"), List.of()))
@@ -95,17 +95,17 @@ class TopicSettingsTest {
     }
 
     @Test
-    void aChangeThatMakesNoSenseIsRefused() {
+    void invalidAlterationIsRejected() {
         assertThatThrownBy(() -> TopicSettings.altered(Map.of(), Map.of(), List.of("retention")))
-                .hasMessageContaining("there is no setting retention of a topic; known are flush.policy");
+                .hasMessageContaining("unknown topic setting retention; valid settings are flush.policy");
         assertThatThrownBy(() -> TopicSettings.altered(Map.of(), Map.of("retention.ms", "5"), List.of("retention.ms")))
                 .hasMessageContaining("both set and reset");
         assertThatThrownBy(() -> TopicSettings.altered(Map.of(), Map.of("flush.interval.ms", "5"), List.of()))
-                .hasMessageContaining("with flush.policy interval only");
+                .hasMessageContaining("applies only to flush.policy interval");
     }
 
     @Test
-    void compressionsCanBeRequiredOrForbidden() {
+    void compressionTypesCanBeRestricted() {
         assertThat(TopicSettings.of(Map.of("compression.types", "zstd, lz4")).toMap())
                 .containsEntry("compression.types", "lz4,zstd");
         assertThat(TopicSettings.of(Map.of("compression.types", "none"))
@@ -116,12 +116,12 @@ class TopicSettingsTest {
     }
 
     @Test
-    void soManyReplicasCanBeAskedForAsThereAre() {
+    void minInSyncReplicasMustNotExceedTheReplicationFactor() {
         TopicSettings two = TopicSettings.of(Map.of("min.insync.replicas", "2"));
         assertThat(two.minInSyncReplicas()).isEqualTo(2);
         assertThat(two.toMap()).containsEntry("min.insync.replicas", "2");
         assertThat(two.problemWith(2)).isEmpty();
-        assertThat(two.problemWith(1)).contains("min.insync.replicas is 2, more than there are replicas: 1");
+        assertThat(two.problemWith(1)).contains("min.insync.replicas is 2, which exceeds the replication factor of 1");
         assertThat(TopicSettings.DEFAULT.problemWith(1)).isEmpty();
     }
 
@@ -129,23 +129,23 @@ class TopicSettingsTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "flush.policy=never               | flush.policy is commit, interval or os, not never",
+                "flush.policy=never               | flush.policy must be commit, interval or os, not never",
                 "flush.policy=COMMIT              | not COMMIT",
-                "flush.interval.ms=10             | means something with flush.policy interval only, not with commit",
-                "flush.policy=os flush.interval.ms=10        | not with os",
+                "flush.interval.ms=10             | applies only to flush.policy interval, not commit",
+                "flush.policy=os flush.interval.ms=10        | interval, not os",
                 "flush.policy=interval flush.interval.ms=0   | a number from 1 to 3600000, not 0",
                 "flush.policy=interval flush.interval.ms=-5  | not -5",
                 "flush.policy=interval flush.interval.ms=1s  | not 1s",
                 "flush.policy=interval flush.interval.ms=3600001 | not 3600001",
                 "flush.policy=interval flush.interval.ms=99999999999999999999 | not 99999999999999999999",
                 "retention.ms=-2                  | not -2; use -1 or unlimited for no limit",
-                "retention.ms=0                   | retention.ms is a number from 1 to 9007199254740992, not 0",
+                "retention.ms=0                   | retention.ms must be a number from 1 to 9007199254740992, not 0",
                 "retention.bytes=1G               | not 1G",
-                "deduplication.window.records=1000001 | deduplication.window.records is a number from 1 to 1000000, not 1000001",
+                "deduplication.window.records=1000001 | " + "deduplication.window.records must be a number from 1 to 1000000, not 1000001",
                 "compression.types=lz5            | is some of none,gzip,snappy,lz4,zstd, separated by commas, not lz5",
                 "compression.types=lz4,           | not lz4,",
-                "min.insync.replicas=0            | min.insync.replicas is a number from 1 to 100, not 0",
-                "retention=5                      | there is no setting retention of a topic; known are flush.policy"
+                "min.insync.replicas=0            | min.insync.replicas must be a number from 1 to 100, not 0",
+                "retention=5                      | unknown topic setting retention; valid settings are flush.policy"
             })
     void whatMakesNoSenseIsRefusedWithAReason(String settings, String reason) {
         assertThatThrownBy(() -> TopicSettings.of(parsed(settings)))

@@ -34,7 +34,7 @@ import net.jqwik.api.constraints.IntRange;
 class PlacementTest {
 
     @Property(tries = 300)
-    void onAnEmptyClusterReplicasAndLeadersDifferByAtMostOne(
+    void replicaAndLeaderCountsDifferByAtMostOneOnAnEmptyCluster(
             @ForAll @IntRange(min = 1, max = 12) int brokers,
             @ForAll @IntRange(min = 1, max = 60) int partitions,
             @ForAll @IntRange(min = 1, max = 5) int wanted) {
@@ -54,7 +54,7 @@ class PlacementTest {
     }
 
     @Property(tries = 300)
-    void topicAfterTopicTheClusterStaysEven(@ForAll long seed) {
+    void clusterStaysBalancedAsTopicsAreAdded(@ForAll long seed) {
         Random random = new Random(seed);
         int brokers = 1 + random.nextInt(8);
         ClusterMetadata metadata = brokers(brokers);
@@ -71,9 +71,12 @@ class PlacementTest {
         }
     }
 
-    /** By more than one replica. If capacities differ there is one of each partition: of several, a small broker may have to take as many as a large one. */
+    /**
+     * The tolerance is one replica. With unequal capacities the replication factor is 1, because a higher one can force
+     * a small broker to take as many replicas as a large one.
+     */
     @Property(tries = 500)
-    void onAnUnevenClusterTheImbalanceNeverGrowsWhateverPartitionsWeigh(@ForAll long seed) {
+    void imbalanceNeverGrowsForAnyWeights(@ForAll long seed) {
         Random random = new Random(seed);
         ClusterMetadata metadata = unevenCluster(random);
         boolean alike = random.nextBoolean();
@@ -100,9 +103,9 @@ class PlacementTest {
         assertThat(difference(after)).isLessThanOrEqualTo(Math.max(replica, difference(before)) + 1e-9);
     }
 
-    /** Small enough to try all choices of leaders. */
+    /** The placement is small enough to try every choice of leaders. */
     @Property(tries = 300)
-    void noOtherChoiceOfLeadersAmongTheReplicasIsMoreEven(@ForAll long seed) {
+    void preferredLeadersAreOptimalForTheChosenReplicas(@ForAll long seed) {
         Random random = new Random(seed);
         ClusterMetadata metadata = unevenCluster(random);
 
@@ -120,7 +123,7 @@ class PlacementTest {
     }
 
     @Property(tries = 100)
-    void onlyBrokersThatAreAliveGetReplicas(@ForAll long seed) {
+    void onlyLiveBrokersGetReplicas(@ForAll long seed) {
         Random random = new Random(seed);
         ClusterMetadata metadata = unevenCluster(random);
         List<Integer> alive = new ArrayList<>(metadata.brokers().keySet());
@@ -133,7 +136,7 @@ class PlacementTest {
     }
 
     @Property(tries = 50)
-    void theOrderInWhichBrokersAreNamedDoesNotMatter(@ForAll long seed) {
+    void placementIsIndependentOfBrokerOrder(@ForAll long seed) {
         ClusterMetadata metadata = unevenCluster(new Random(seed));
         List<Integer> backwards = new ArrayList<>(metadata.brokers().keySet());
         Collections.reverse(backwards);
@@ -143,7 +146,7 @@ class PlacementTest {
     }
 
     @Example
-    void theWorkOfABrokerThatFailsIsSpreadOverAllOthers() {
+    void everyBrokerSharesPartitionsWithAllOthers() {
         ClusterMetadata metadata = brokers(6);
 
         List<List<Integer>> placed =
@@ -159,7 +162,7 @@ class PlacementTest {
     }
 
     @Example
-    void theLargestTopicIsPlacedEvenlyOnAHundredBrokers() {
+    void largestTopicIsPlacedEvenlyOnAHundredBrokers() {
         ClusterMetadata metadata = brokers(100);
 
         List<List<Integer>> placed = Placement.place(
@@ -174,7 +177,7 @@ class PlacementTest {
     }
 
     @Property(tries = 300)
-    void replicasAreInAsManyRacksAsCanBeAndInRacksOfOneSizeAsEvenAsWithout(
+    void replicasSpanAllPossibleRacksAndStayBalancedOnEqualRacks(
             @ForAll @IntRange(min = 1, max = 4) int racks,
             @ForAll @IntRange(min = 1, max = 3) int brokersPerRack,
             @ForAll @IntRange(min = 1, max = 40) int partitions,
@@ -202,9 +205,9 @@ class PlacementTest {
                 .isLessThanOrEqualTo(1);
     }
 
-    /** No replica, and no leader, could be on another broker so that the fuller of the two were less full. */
+    /** No replica could move to another broker and lower the higher of the two relative loads. */
     @Property(tries = 300)
-    void brokersCarryWhatTheirCapacityIsWorth(@ForAll long seed) {
+    void replicaCountsAreProportionalToCapacity(@ForAll long seed) {
         Random random = new Random(seed);
         ClusterMetadata metadata = cluster();
         int brokers = 2 + random.nextInt(6);
@@ -225,7 +228,7 @@ class PlacementTest {
     }
 
     @Example
-    void leadersAreAsManyAsCapacityIsWorth() {
+    void leaderCountsAreProportionalToCapacity() {
         ClusterMetadata metadata = with(with(with(cluster(), 1, "", 1), 2, "", 1), 3, "", 2);
 
         List<List<Integer>> placed =
@@ -235,7 +238,7 @@ class PlacementTest {
     }
 
     @Example
-    void brokersThatKeepOrTakeMuchGetLessOfWhatIsNew() {
+    void heavilyLoadedBrokersGetFewerNewReplicas() {
         SimulatedLeaders cluster = new SimulatedLeaders(4, 8, 1);
         Function<Situation, Map<Integer, Integer>> placed = situation -> replicaCounts(
                 cluster.metadata.brokers().keySet(),
@@ -243,7 +246,7 @@ class PlacementTest {
 
         assertThat(placed.apply(cluster.situation(id -> 0)).values()).containsOnly(2);
         assertThat(placed.apply(cluster.situation(id -> 100)).values())
-                .as("too little to tell them apart")
+                .as("negligible load is ignored")
                 .containsOnly(2);
         Map<Integer, Integer> busy = placed.apply(
                 cluster.situation(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 20_000_000 : 5_000_000));
@@ -259,7 +262,7 @@ class PlacementTest {
     }
 
     @Example
-    void whatCannotBePlacedIsRefused() {
+    void impossiblePlacementIsRejected() {
         ClusterMetadata metadata = brokers(2);
 
         assertThatThrownBy(() -> Placement.place(metadata, List.of(1, 2), ReplicaWeights.ALIKE, 1, 3))
@@ -272,7 +275,7 @@ class PlacementTest {
         return cluster(IntStream.rangeClosed(1, count).toArray());
     }
 
-    /** Topics were created while some brokers were down. */
+    /** Returns a cluster whose topics were created while some brokers were down. */
     private static ClusterMetadata unevenCluster(Random random) {
         ClusterMetadata metadata = brokers(3 + random.nextInt(4));
         for (int i = 0; i < 4; i++) {

@@ -17,11 +17,11 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 
-/** Partitions of which some have far more than others, and what brokers carry by that. */
+/** Generates heavily skewed partition weights and computes the resulting broker loads. */
 final class RandomWeights {
     private RandomWeights() {}
 
-    /** Now and then nothing is known. */
+    /** Returns random weights, or sometimes uniform ones. */
     static ReplicaWeights of(ClusterMetadata metadata, Random random) {
         if (random.nextInt(4) == 0) {
             return ReplicaWeights.ALIKE;
@@ -35,7 +35,7 @@ final class RandomWeights {
                                     new PartitionLoad(partition, upToE(28, random), 0, upToE(20, random), 0, 0))
                             .toList()));
         }
-        // Who has reported it does not matter here.
+        // The reporting broker does not matter here.
         LoadReport report = new LoadReport(new BrokerLoad(1, false, topics), 0);
         return ReplicaWeights.of(new Situation(
                 metadata, new TreeSet<>(metadata.brokers().keySet()), Set.of(), new TreeMap<>(Map.of(1, report)), 0));
@@ -45,7 +45,7 @@ final class RandomWeights {
         return (long) Math.exp(random.nextDouble() * power);
     }
 
-    /** By each broker, for its capacity. */
+    /** Returns each broker's load relative to its capacity. */
     static Map<Integer, Double> carried(ClusterMetadata metadata, ReplicaWeights weights) {
         Map<Integer, Double> carried = new TreeMap<>();
         metadata.brokers().keySet().forEach(id -> carried.put(id, 0.0));

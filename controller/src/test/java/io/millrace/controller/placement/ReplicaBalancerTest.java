@@ -51,7 +51,7 @@ class ReplicaBalancerTest {
         return ReplicaBalancer.plan(metadata, metadata.brokers().keySet(), Set.of(), weights, movesMax);
     }
 
-    /** As if it were done at once. */
+    /** Starts and completes a reassignment. */
     private static ClusterMetadata take(ClusterMetadata metadata, ReplicaMove move) {
         ClusterMetadata begun = apply(metadata, new MetadataCommand.ReassignPartitions(1, List.of(move.toTarget())));
         return apply(
@@ -69,13 +69,13 @@ class ReplicaBalancerTest {
     }
 
     @Example
-    void aNewBrokerGetsItsShareAndAsManyPreferredLeaders() {
+    void newBrokerGetsItsShareOfReplicasAndPreferredLeaders() {
         ClusterMetadata metadata = apply(withTopic(cluster(1, 2, 3), "t", List.of(1, 2, 3), 12, 3), register(1, 4));
 
         ReplicaBalancer.Plan plan = plan(metadata);
 
         assertThat(plan.moves()).hasSize(9).allMatch(move -> move.to().contains(4));
-        assertThat(plan.moves().get(0).reason()).isEqualTo("broker 3 carries 133 % of the mean, broker 4 0 %");
+        assertThat(plan.moves().get(0).reason()).isEqualTo("broker 3 is at 133% of the mean load, broker 4 at 0%");
         assertThat(replicas(plan.before())).isEqualTo(Map.of(1, 12, 2, 12, 3, 12, 4, 0));
         assertThat(replicas(plan.after())).isEqualTo(Map.of(1, 9, 2, 9, 3, 9, 4, 9));
         assertThat(plan.after().values())
@@ -88,7 +88,7 @@ class ReplicaBalancerTest {
     }
 
     @Example
-    void aBrokerWithAFullDiskGivesAndGetsNothing() {
+    void brokerWithAFullDiskGivesUpReplicasButReceivesNone() {
         ClusterMetadata metadata =
                 apply(apply(withTopic(cluster(1, 2, 3), "t", List.of(1, 2, 3), 12, 3), register(1, 4)), register(1, 5));
 
@@ -99,9 +99,9 @@ class ReplicaBalancerTest {
         assertThat(replicas(plan.after()).get(1)).isLessThan(12);
     }
 
-    /** As after a drain that was undone: broker 3 has its replicas again, and is nobody's first choice. */
+    /** Models a reverted drain: broker 3 has its replicas back but is not the preferred leader of any. */
     @Example
-    void preferredLeadersAreEvenedOutWithoutCopyingAnything() {
+    void preferredLeadersAreBalancedWithoutCopyingData() {
         ClusterMetadata metadata =
                 apply(cluster(1, 2, 3), Samples.createTopic(1, "t", 3, Collections.nCopies(6, List.of(1, 2, 3))));
 
@@ -111,8 +111,7 @@ class ReplicaBalancerTest {
                 .equals(Set.copyOf(move.from())));
         assertThat(plan.moves().get(0))
                 .hasToString(
-                        "t-0 from 1,2,3 to 2,1,3: broker 1 is first choice for 6 partitions, broker 2 for 0; nothing"
-                                + " is copied");
+                        "t-0 from 1,2,3 to 2,1,3: broker 1 is the preferred leader of 6 partitions, broker 2 of 0; " + "no data is copied");
         assertThat(plan.before())
                 .extractingByKey(1)
                 .extracting(ReplicaBalancer.Share::preferred)
@@ -120,11 +119,11 @@ class ReplicaBalancerTest {
         assertThat(plan.after().values())
                 .extracting(ReplicaBalancer.Share::preferred)
                 .containsOnly(2);
-        assertThat(plan.advised()).as("as long as nobody asks").isFalse();
+        assertThat(plan.advised()).as("done only on request").isFalse();
     }
 
     @Example
-    void theOrderWaitsUntilNoReplicaIsUnderWay() {
+    void reorderingWaitsUntilNoReplicaIsInTransit() {
         ClusterMetadata metadata =
                 apply(cluster(1, 2, 3), Samples.createTopic(1, "t", 3, Collections.nCopies(6, List.of(1, 2, 3))));
         metadata = apply(metadata, Samples.createTopic(1, "u", 1, List.of(List.of(1), List.of(2))));
@@ -132,7 +131,7 @@ class ReplicaBalancerTest {
         assertThat(plan(metadata).moves()).hasSize(4);
         assertThat(plan(target(target(metadata, "u", 0, 2), "u", 1, 1)).moves()).isEmpty();
         assertThat(plan(target(metadata, "t", 0, 3, 2, 1)).moves())
-                .as("another order of one is under way")
+                .as("one partition is already being reordered")
                 .hasSize(3);
     }
 
@@ -149,9 +148,12 @@ class ReplicaBalancerTest {
                                 ReassignmentCause.REQUESTED))));
     }
 
-    /** 1 shares nothing with 3: what it has too much goes to 2, which is twice as large, and something of 2 to 3. */
+    /**
+     * Brokers 1 and 3 share no partition. Broker 1 passes its surplus to broker 2, which has twice the capacity, and
+     * broker 2 passes some to broker 3.
+     */
     @Example
-    void aBrokerIsRelievedThroughAnother() {
+    void leadershipIsShiftedThroughAnIntermediateBroker() {
         List<List<Integer>> partitions = new ArrayList<>(Collections.nCopies(4, List.of(1, 2)));
         partitions.addAll(Collections.nCopies(4, List.of(2, 3)));
         ClusterMetadata metadata = apply(
@@ -161,23 +163,23 @@ class ReplicaBalancerTest {
 
         assertThat(plan(metadata).moves())
                 .extracting(ReplicaMove::to)
-                .as("first the one that takes gives")
+                .as("the intermediate broker gives before it receives")
                 .containsExactly(List.of(3, 2), List.of(2, 1), List.of(3, 2), List.of(2, 1));
     }
 
     @Example
-    void whatIsEvenStaysAndIsNotAdvised() {
+    void balancedClusterIsLeftAloneAndNoRebalanceIsAdvised() {
         ReplicaBalancer.Plan plan = plan(withTopic(cluster(1, 2, 3), "t", List.of(1, 2, 3), 4, 1));
 
         assertThat(plan.moves()).isEmpty();
         assertThat(plan.obstacle()).isEmpty();
         assertThat(plan.advised())
-                .as("2 of 4 on one broker, but that is how it is")
+                .as("2 of 4 on one broker is unavoidable")
                 .isFalse();
     }
 
     @Example
-    void nothingIsMovedDuringAFaultOrADrain() {
+    void nothingIsReassignedDuringAFaultOrADrain() {
         ClusterMetadata metadata = apply(withTopic(cluster(1, 2, 3), "t", List.of(1, 2, 3), 12, 2), register(1, 4));
 
         assertThat(ReplicaBalancer.plan(metadata, Set.of(1, 2, 4), Set.of(), ReplicaWeights.ALIKE, ALL)
@@ -189,7 +191,7 @@ class ReplicaBalancerTest {
     }
 
     @Example
-    void whatIsWrittenAndKeptCounts() {
+    void reportedLoadAffectsThePlan() {
         SimulatedLeaders cluster = new SimulatedLeaders(4, 8, 1);
         int busy = 1;
         ReplicaBalancer.Plan plan = ReplicaBalancer.plan(
@@ -209,10 +211,12 @@ class ReplicaBalancerTest {
                 .extractingByKey(busy)
                 .extracting(ReplicaBalancer.Share::bytesInPerSecond)
                 .isEqualTo(50_000_000L);
-        assertThat(plan.moves()).as("who took it gives something else").hasSize(3);
+        assertThat(plan.moves()).as("the target then gives up other replicas").hasSize(3);
     }
 
-    /** Some of them in racks, some larger than others, with topics that were made while some were not there. */
+    /**
+     * Returns a random cluster with mixed racks and capacities, and with topics created while some brokers were absent.
+     */
     private static ClusterMetadata uneven(Random random) {
         ClusterMetadata metadata = cluster();
         int brokers = 3 + random.nextInt(5);
@@ -243,7 +247,7 @@ class ReplicaBalancerTest {
     }
 
     @Example
-    void aPartitionWhoseReplicasShareARackGetsAnother() {
+    void replicasThatShareARackAreSpreadOut() {
         ClusterMetadata metadata = cluster();
         for (int id = 1; id <= 4; id++) {
             metadata = withBroker(metadata, id, Optional.of(id < 3 ? "a" : "b"), 1);
@@ -254,12 +258,12 @@ class ReplicaBalancerTest {
         assertThat(plan.advised()).isTrue();
         assertThat(plan.moves())
                 .extracting(ReplicaMove::toString)
-                .containsExactly("t-0 from 1,2 to 1,3: rack a has two of its replicas, rack b none");
+                .containsExactly("t-0 from 1,2 to 1,3: rack a has two of its replicas and rack b has none");
         assertThat(plan(take(metadata, plan.moves().get(0))).moves()).isEmpty();
     }
 
     @Example
-    void racksThatAreCrowdedAreReasonEnoughThoughBrokersAreEven() {
+    void rackViolationAloneMakesARebalanceAdvised() {
         ClusterMetadata metadata = cluster();
         for (int id = 1; id <= 4; id++) {
             metadata = withBroker(metadata, id, Optional.of(id < 3 ? "a" : "b"), 1);
@@ -270,9 +274,9 @@ class ReplicaBalancerTest {
         assertThat(plan.advised()).isTrue();
     }
 
-    /** Or it would get a replica of every partition, and could give none of them away. */
+    /** Otherwise it would receive a replica of every partition and could not give any of them away. */
     @Example
-    void aBrokerThatNamesNoRackMendsNothing() {
+    void brokerWithoutARackIsNotUsedToFixRackViolations() {
         ClusterMetadata metadata = cluster();
         for (int id = 1; id <= 4; id++) {
             metadata = withBroker(metadata, id, Optional.of(id < 3 ? "a" : "b"), 1);
@@ -293,9 +297,12 @@ class ReplicaBalancerTest {
                         new BrokerRegistration(id, "d" + id, somewhere, somewhere, rack, capacity)));
     }
 
-    /** Step by step: no step makes anything worse, the steps come to an end, and then it is even as far as racks allow. */
+    /**
+     * Applies the plan one step at a time. No step worsens the balance, the steps terminate, and the result is as
+     * balanced as the racks allow.
+     */
     @Property(tries = 300)
-    void noStepMakesAnythingWorseAndInTheEndNothingIsLeftToDo(@ForAll long seed) {
+    void rebalancingNeverWorsensTheBalanceAndTerminates(@ForAll long seed) {
         Random random = new Random(seed);
         ClusterMetadata metadata = uneven(random);
         ReplicaWeights weights = RandomWeights.of(metadata, random);
@@ -345,7 +352,10 @@ class ReplicaBalancerTest {
         }
     }
 
-    /** Nobody would carry clearly less with a replica than who has it does now: if all weigh the same, numbers differ by at most one. */
+    /**
+     * Asserts that no replica could move to a broker that would then be clearly less loaded than its current one. With
+     * equal weights, counts differ by at most one.
+     */
     private static void assertThatNoReplicaWouldBeBetterElsewhere(ClusterMetadata metadata, ReplicaWeights weights) {
         Map<Integer, Double> carried = RandomWeights.carried(metadata, weights);
         for (TopicMetadata topic : metadata.topics().values()) {
@@ -372,7 +382,10 @@ class ReplicaBalancerTest {
                 .orElse(0);
     }
 
-    /** No broker is preferred for more, for its capacity, than another would be with one more that it could give to that one, directly or through others. */
+    /**
+     * Asserts that no broker could improve the balance by passing a preferred leadership to another, directly or
+     * through a chain.
+     */
     private static void assertThatNobodyCouldLeadLess(ClusterMetadata metadata) {
         Map<Integer, Set<Integer>> mayGiveTo = new TreeMap<>();
         Map<Integer, Integer> leads = new TreeMap<>();
@@ -396,7 +409,7 @@ class ReplicaBalancerTest {
             for (int taker : reached) {
                 double then = (leads.getOrDefault(taker, 0) + 1)
                         / metadata.broker(taker).orElseThrow().capacity();
-                assertThat(now).as("%d gives to %d", giver, taker).isLessThanOrEqualTo(then + 1e-9);
+                assertThat(now).as("from broker %d to broker %d", giver, taker).isLessThanOrEqualTo(then + 1e-9);
             }
         });
     }

@@ -62,7 +62,7 @@ class ReplicaMovesTest {
     }
 
     @Test
-    void whatIsOnADrainedBrokerGoesToTheOneWithTheFewestReplicas() {
+    void replicasOfADrainingBrokerGoToTheBrokerWithTheFewest() {
         ClusterMetadata metadata =
                 drain(withTopic(cluster(1, 2, 3, 4), "t", List.of(List.of(1, 2), List.of(3, 1), List.of(2, 3))), 3);
         assertThat(ReplicaMoves.plan(metadata, Set.of(1, 2, 3, 4), Set.of(), Set.of())
@@ -73,7 +73,7 @@ class ReplicaMovesTest {
     }
 
     @Test
-    void aMoveThatSomebodyAskedForGoesOnWithoutTheBrokerThatIsDrained() {
+    void requestedReassignmentContinuesWithoutTheDrainingBroker() {
         ClusterMetadata metadata = withTopic(cluster(1, 2, 3, 4), "t", List.of(List.of(1)));
         long id = metadata.topic("t").orElseThrow().id();
         metadata = begin(
@@ -87,7 +87,7 @@ class ReplicaMovesTest {
     }
 
     @Test
-    void movesThatStandStillForWantOfAMajorityAreInNobodysWay() {
+    void reassignmentsStalledWithoutAMajorityDoNotCountAgainstTheLimit() {
         List<List<Integer>> ofTwo = Collections.nCopies(PER_BROKER, List.of(2, 3));
         ClusterMetadata metadata =
                 withTopic(withTopic(cluster(1, 2, 3, 4, 5), "a", ofTwo), "b", List.of(List.of(1, 2, 3)));
@@ -95,7 +95,7 @@ class ReplicaMovesTest {
         metadata = drain(metadata, 3);
         metadata = begin(metadata, due(metadata, all, Set.of()));
         assertThat(due(metadata, all, Set.of()))
-                .as("first come those that began")
+                .as("reassignments in progress use up the limit")
                 .isEmpty();
         assertThat(due(metadata, Set.of(1, 2, 4, 5), Set.of(3)))
                 .extracting(ReplicaMove::topic)
@@ -103,7 +103,7 @@ class ReplicaMovesTest {
     }
 
     @Test
-    void aBrokerWithAFullDiskGetsSomethingOnlyIfThereIsNoOther() {
+    void brokerWithAFullDiskIsOnlyALastResort() {
         ClusterMetadata metadata = drain(withTopic(cluster(1, 2, 3, 4), "t", List.of(List.of(1), List.of(3))), 3);
         assertThat(ReplicaMoves.plan(metadata, Set.of(1, 2, 3, 4), Set.of(2, 4), Set.of())
                         .moves())
@@ -116,7 +116,7 @@ class ReplicaMovesTest {
     }
 
     @Property(tries = 300)
-    void aTopicHasSoManyReplicasAsIsWishedOnDifferentBrokersAndItsLeadersStay(@ForAll long seed) {
+    void resizeYieldsDistinctReplicasAndKeepsPreferredLeaders(@ForAll long seed) {
         Random random = new Random(seed);
         ClusterMetadata metadata = cluster(1, 2, 3, 4, 5, 6);
         List<Integer> brokers = new ArrayList<>(metadata.brokers().keySet());
@@ -142,14 +142,14 @@ class ReplicaMovesTest {
             }
             if (is.stream().anyMatch(broker -> !alive.contains(broker))) {
                 assertThat(is)
-                        .as("nobody who is there had to go")
+                        .as("no live replica was removed while a dead one was kept")
                         .containsAll(was.stream().filter(alive::contains).toList());
             }
         }
     }
 
     @Test
-    void whoHasAFullDiskGivesUpAReplicaFirst() {
+    void replicaOnAFullDiskIsRemovedFirst() {
         ClusterMetadata metadata = withTopic(cluster(1, 2, 3), "t", List.of(List.of(1, 2, 3)));
         TopicMetadata topic = metadata.topic("t").orElseThrow();
         assertThat(ReplicaMoves.resized(metadata, Set.of(1, 2, 3), Set.of(), topic, 2))
@@ -159,31 +159,31 @@ class ReplicaMovesTest {
     }
 
     @Test
-    void ifThereIsNoOtherBrokerThatIsSaid() {
+    void partitionIsBlockedIfNoBrokerCanReplaceTheDrainingOne() {
         ClusterMetadata metadata = drain(withTopic(cluster(1, 2, 3), "t", List.of(List.of(1, 2, 3))), 3);
         ReplicaMoves.Plan plan = ReplicaMoves.plan(metadata, Set.of(1, 2, 3), Set.of(), Set.of());
         assertThat(plan.moves()).isEmpty();
         assertThat(plan.stuck())
-                .containsExactly(new ReplicaMoves.Stuck("t-0", "3 replicas, and no other broker for that on broker 3"));
+                .containsExactly(new ReplicaMoves.Stuck("t-0", "3 replicas are needed, but no broker can replace broker 3"));
     }
 
     @Test
-    void aPartitionWithoutAMajorityWaits() {
+    void partitionWithoutALiveMajorityIsBlocked() {
         ClusterMetadata metadata = withTopic(cluster(1, 2, 3), "t", List.of(List.of(1, 2)));
         ReplicaMoves.Plan plan = ReplicaMoves.plan(metadata, Set.of(1, 3), Set.of(), Set.of(2));
         assertThat(plan.moves()).isEmpty();
-        assertThat(plan.stuck()).containsExactly(new ReplicaMoves.Stuck("t-0", "no majority of its replicas is up"));
+        assertThat(plan.stuck()).containsExactly(new ReplicaMoves.Stuck("t-0", "a majority of its replicas is down"));
     }
 
     @Test
-    void replicasOfALostBrokerAreMadeAnewAndThatStopsWhenItIsBack() {
+    void replicasOfALostBrokerAreReplacedUnlessItReturnsFirst() {
         ClusterMetadata metadata = withTopic(cluster(1, 2, 3, 4), "t", List.of(List.of(1, 2, 3)));
         List<ReplicaMove> moves = due(metadata, Set.of(1, 2, 4), Set.of(3));
         assertThat(moves)
                 .extracting(ReplicaMove::toString)
                 .containsExactly("t-0 from 1,2,3 to 1,2,4: broker 3 is lost");
         ClusterMetadata moving = begin(metadata, moves);
-        assertThat(due(moving, Set.of(1, 2, 4), Set.of(3))).as("under way").isEmpty();
+        assertThat(due(moving, Set.of(1, 2, 4), Set.of(3))).as("in progress").isEmpty();
         assertThat(due(moving, Set.of(1, 2, 4), Set.of())).as("not back yet").isEmpty();
 
         List<ReplicaMove> back = due(moving, Set.of(1, 2, 3, 4), Set.of());
@@ -195,24 +195,24 @@ class ReplicaMovesTest {
     }
 
     @Test
-    void whatIsUnderWayOffABrokerThatIsNotDrainedAnyMoreGoesBack() {
+    void undrainingRevertsReassignmentsInProgress() {
         ClusterMetadata metadata =
                 drain(withTopic(cluster(1, 2, 3, 4), "t", List.of(List.of(1, 2, 3), List.of(3, 1, 2))), 3);
         List<ReplicaMove> moves = due(metadata, Set.of(1, 2, 3, 4), Set.of());
         assertThat(moves).hasSize(2);
         ClusterMetadata moving = complete(begin(metadata, moves), moves.get(0));
-        assertThat(due(moving, Set.of(1, 2, 3, 4), Set.of())).as("under way").isEmpty();
+        assertThat(due(moving, Set.of(1, 2, 3, 4), Set.of())).as("in progress").isEmpty();
 
         ClusterMetadata undrained = apply(moving, new MetadataCommand.SetBrokerState(1, 3, BrokerState.ACTIVE));
         List<ReplicaMove> back = due(undrained, Set.of(1, 2, 3, 4), Set.of());
         assertThat(back)
                 .extracting(ReplicaMove::toString)
-                .containsExactly("t-1 from 4,1,2 to 3,1,2: broker 3 is not drained any more");
+                .containsExactly("t-1 from 4,1,2 to 3,1,2: broker 3 is no longer draining");
         assertThat(due(begin(undrained, back), Set.of(1, 2, 3, 4), Set.of())).isEmpty();
     }
 
     @Test
-    void whatSomebodyAskedForIsNotUndone() {
+    void requestedReassignmentIsNotReverted() {
         ClusterMetadata metadata = withTopic(cluster(1, 2, 3), "t", List.of(List.of(1)));
         ClusterMetadata moving = apply(
                 metadata,
@@ -224,7 +224,7 @@ class ReplicaMovesTest {
     }
 
     @Test
-    void aMoveToABrokerThatIsLostGoesSomewhereElse() {
+    void reassignmentToALostBrokerIsRedirected() {
         ClusterMetadata metadata = drain(withTopic(cluster(1, 2, 3, 4), "t", List.of(List.of(1, 2))), 2);
         ClusterMetadata moving = begin(metadata, due(metadata, Set.of(1, 2, 3, 4), Set.of()));
         assertThat(moving.topic("t").orElseThrow().wanted(0)).containsExactly(1, 3);
@@ -246,7 +246,7 @@ class ReplicaMovesTest {
         assertThat(ReplicaMoves.plan(metadata, Set.of(1, 2, 3, 4, 5, 6), Set.of(), Set.of())
                         .moves())
                 .extracting(ReplicaMove::to)
-                .as("broker 5 is in the rack of broker 2, though 1 and 6 have less")
+                .as("broker 5 is in broker 2's rack, although other brokers have fewer replicas")
                 .containsExactly(List.of(1, 5, 3));
     }
 
@@ -255,9 +255,12 @@ class ReplicaMovesTest {
         return new BrokerRegistration(broker, "d" + broker, somewhere, somewhere, Optional.of("rack-" + rack));
     }
 
-    /** Brokers are drained, lost, and come back, moves are done in any order; in the end nothing is left where it may not be. */
+    /**
+     * A broker is drained or lost, and reassignments complete in random order. In the end no replica remains on that
+     * broker unless it is blocked.
+     */
     @Property(tries = 300)
-    void movesAreBoundedGoToTheEmptiestAndComeToAnEnd(@ForAll long seed) {
+    void reassignmentsAreBoundedPreferTheEmptiestBrokerAndTerminate(@ForAll long seed) {
         Random random = new Random(seed);
         int brokers = 4 + random.nextInt(4);
         Set<Integer> all = new TreeSet<>();
@@ -317,7 +320,9 @@ class ReplicaMovesTest {
         }
     }
 
-    /** Each goes to one of those that have the fewest, of those that do not have the partition yet. */
+    /**
+     * Checks that each replica goes to a broker with the fewest replicas among those that do not host the partition.
+     */
     private static void checkThatEachGoesToTheEmptiest(
             ClusterMetadata metadata, List<ReplicaMove> moves, Set<Integer> candidates) {
         Map<Integer, Integer> replicas = ReplicaMoves.replicasWanted(metadata);
@@ -353,7 +358,7 @@ class ReplicaMovesTest {
     }
 
     @Test
-    void anInternalTopicGrowsToThreeReplicasOnceThereAreThreeBrokers() {
+    void internalTopicGrowsToThreeReplicasOnceThereAreThreeBrokers() {
         ClusterMetadata small = Samples.apply(
                 Samples.apply(Samples.cluster(1, 2, 3), Samples.createTopic(1, "__groups", 1, List.of(List.of(1)))),
                 Samples.createTopic(1, "orders", 1, List.of(List.of(1))));
@@ -365,7 +370,7 @@ class ReplicaMovesTest {
                 .satisfies(move -> {
                     assertThat(move.topic()).isEqualTo("__groups");
                     assertThat(move.to()).containsExactly(1, 2, 3);
-                    assertThat(move.cause()).isEqualTo(ReassignmentCause.GROWTH);
+                    assertThat(move.cause()).isEqualTo(ReassignmentCause.CLUSTER_GROWTH);
                 });
     }
 }

@@ -17,8 +17,8 @@ import scala.concurrent.CanAwait;
 /**
  * A {@link ForkJoinPool} in which a worker runs the task that it submitted last itself, instead of waking another
  * thread. A record passes through about six actors that each only send to the next one, so they run one after another
- * on one thread. Tasks submitted earlier go to the pool. Go's scheduler ({@code runnext}) and Tokio's (the LIFO slot) do
- * the same.
+ * on one thread. Tasks submitted earlier go to the pool. Go's scheduler ({@code runnext}) and Tokio's (the LIFO slot)
+ * do the same.
  *
  * <p>The workers of a blocking executor also run the non-blocking tasks that they submit.
  */
@@ -30,16 +30,18 @@ final class HandOffExecutor extends AbstractExecutorService {
     
 
     /**
-     * Ready for tasks.
+     * Creates an executor.
      *
-     * @param blocks its tasks wait for a disk: they run on its own threads only, which take those of others as well
-     * @param failures hears what a task has thrown, on whatever thread it ran; what it brings is for other threads, since it may wait for that
+     * @param blocks whether its tasks block on disk I/O. Such tasks run only on this executor's threads, which may also
+     *     run the tasks of non-blocking executors.
+     * @param failures receives exceptions thrown by tasks, on whichever thread they ran. Tasks that the handler submits
+     *     go to other threads, because it may wait for them.
      */
     HandOffExecutor(String name, int parallelism, boolean blocks, UncaughtExceptionHandler failures) {
         this(name, parallelism, blocks, failures, () -> {});
     }
 
-    /** @param beforeThread called before each thread is made */
+    /** @param beforeThread called before each thread is created */
     HandOffExecutor(
             String name, int parallelism, boolean blocks, UncaughtExceptionHandler failures, Runnable beforeThread) {
         AtomicInteger number = new AtomicInteger();
@@ -58,7 +60,7 @@ final class HandOffExecutor extends AbstractExecutorService {
                 true);
     }
 
-    /** What the task brings is not left to this thread. */
+    /** Runs a task so that the tasks it submits go to the pool, not to this thread's local slots. */
     private static void withoutTurn(Runnable task) {
         if (Thread.currentThread() instanceof Worker here) {
             here.turn.whileBlocked(() -> {
@@ -82,12 +84,15 @@ final class HandOffExecutor extends AbstractExecutorService {
         return blocks;
     }
 
-    /** Also if the system has no thread to give: then the pool has it in line, and the threads that it has come to it. */
+    /**
+     * Submits a task to the pool. If no new thread can be started, the task stays queued and an existing thread runs
+     * it.
+     */
     void giveToOthers(Runnable task) {
         try {
             pool.execute(() -> ((Worker) Thread.currentThread()).run(task));
         } catch (OutOfMemoryError e) {
-            LOG.warn("No more threads can be started", e);
+            LOG.warn("Cannot start another thread", e);
         }
     }
 
@@ -118,7 +123,7 @@ final class HandOffExecutor extends AbstractExecutorService {
                 try {
                     ForkJoinPool.managedBlock(blocker);
                 } catch (InterruptedException e) {
-                    throw new IllegalStateException("a blocker that is not interruptible was interrupted", e);
+                    throw new IllegalStateException("Uninterruptible blocker was interrupted", e);
                 }
                 return blocker.result.get(0);
             });
@@ -127,7 +132,7 @@ final class HandOffExecutor extends AbstractExecutorService {
 
     private static final class Blocker<T> implements ForkJoinPool.ManagedBlocker {
         private final Function0<T> block;
-        /** Empty until it is there; it may be null. */
+        /** Empty until the block has returned. A list, because the result may be null. */
         private final List<T> result = new ArrayList<>(1);
 
         Blocker(Function0<T> block) {

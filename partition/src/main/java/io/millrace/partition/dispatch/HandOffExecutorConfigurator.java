@@ -7,7 +7,10 @@ import akka.dispatch.MonitorableThreadFactory;
 import com.typesafe.config.Config;
 import java.util.concurrent.ThreadFactory;
 
-/** What a dispatcher names as its {@code executor} to run on a {@link HandOffExecutor}, with the size that its {@code fork-join-executor} has. */
+/**
+ * Akka configurator that runs a dispatcher on a {@link HandOffExecutor}. Name this class as the dispatcher's
+ * {@code executor}. The pool size comes from the dispatcher's {@code fork-join-executor} section.
+ */
 public final class HandOffExecutorConfigurator extends ExecutorServiceConfigurator {
     private final int parallelism;
     private final boolean blocks;
@@ -22,7 +25,7 @@ public final class HandOffExecutorConfigurator extends ExecutorServiceConfigurat
 
     @Override
     public ExecutorServiceFactory createExecutorServiceFactory(String id, ThreadFactory threads) {
-        // Akka's ends the broker after an error that nobody can go on after.
+        // Akka's handler shuts the broker down after a fatal error.
         Thread.UncaughtExceptionHandler failures = ((MonitorableThreadFactory) threads).exceptionHandler();
         return () -> new HandOffExecutor(id, parallelism, blocks, failures);
     }

@@ -6,13 +6,14 @@ import org.jspecify.annotations.Nullable;
 import scala.concurrent.BlockContext;
 
 /**
- * What a thread goes on with itself when it is done with the present task: the last that it has brought, and after that the last of those that
- * wait for a disk. Belongs to one thread.
+ * The tasks that a thread runs itself after its current task: first the last non-blocking task it submitted, then the
+ * last blocking one. Confined to one thread.
  *
- * <p>No other thread sees what waits here. So it is given to the others before a task blocks, if that is said as Scala and Akka do ({@code BlockContext}).
+ * <p>Other threads cannot steal these tasks. They are therefore moved to the pool before a task blocks, provided that
+ * it blocks through {@code BlockContext}, as Scala and Akka do.
  */
 final class Turn {
-    /** Room for one task, and whose it is. */
+    /** Holds one task and the executor it was submitted to. */
     private static final class Place {
         private @Nullable Runnable task;
         private @Nullable HandOffExecutor from;
@@ -32,12 +33,12 @@ final class Turn {
         }
     }
 
-    /** Then what has waited elsewhere has its turn. */
+    /** Limit on consecutive local tasks, so that tasks queued in the pool do not starve. */
     private static final int IN_A_ROW_MAX = 32;
 
     private final Predicate<HandOffExecutor> takes;
     private final Place next = new Place();
-    /** Nobody else's task may be kept waiting by it. */
+    /** A blocking task runs last, so that it does not delay a non-blocking one. */
     private final Place waitsForDisk = new Place();
 
     private boolean isBlocked;
@@ -47,7 +48,10 @@ final class Turn {
         this.takes = takes;
     }
 
-    /** What was in its place before is for the others. Returns false if this thread cannot have the task. */
+    /**
+     * Puts a task into its slot and moves the previous occupant to the pool. Returns false if this thread cannot run
+     * the task.
+     */
     boolean take(Runnable task, HandOffExecutor from) {
         if (isBlocked || !takes.test(from)) {
             return false;
@@ -56,7 +60,7 @@ final class Turn {
         return true;
     }
 
-    /** Does what is there, and what that brings. */
+    /** Runs the tasks in the slots, and the tasks that they submit. */
     void goOn() {
         try {
             for (int i = 0; hasTask() && i < IN_A_ROW_MAX; i++) {

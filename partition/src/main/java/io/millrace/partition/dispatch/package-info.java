@@ -1,3 +1,3 @@
-/** The threads that actors run on. */
+/** Executors for Akka dispatchers. */
 @org.jspecify.annotations.NullMarked
 package io.millrace.partition.dispatch;

@@ -12,10 +12,12 @@ import org.iq80.leveldb.WriteBatch;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes to a LevelDB in such a way that many writers share a force: what arrives while one batch is on its way to the disk goes with the
- * next one, in the order of arrival. Bounded by its callers, each of which waits for its answer before it writes again.
+ * Group commit for LevelDB, which lets many writers share one fsync. Writes that arrive while a batch is being flushed
+ * go into the next batch, in arrival order. The queue is bounded because each caller waits for its write to complete
+ * before it writes again.
  *
- * <p>After a failed write every later one fails as well: what is on disk then is known only after the database is opened anew.
+ * <p>After a write fails, all later writes fail too, because the state on disk is unknown until the database is
+ * reopened.
  */
 final class GroupCommit {
     private record Waiting(Consumer<WriteBatch> change, CompletableFuture<Void> done) {}
@@ -23,14 +25,19 @@ final class GroupCommit {
     private final Consumer<Consumer<WriteBatch>> disk;
     private final Executor executor;
     private final ConcurrentLinkedQueue<Waiting> queue = new ConcurrentLinkedQueue<>();
-    /** Including those that are being written: whoever raises it from 0 starts a run. */
+    /**
+     * The number of pending writes, including those in progress. The thread that increments it from 0 schedules the
+     * drain task.
+     */
     private final AtomicInteger waiting = new AtomicInteger();
-    /** Only the thread of a run uses it; runs follow each other. */
+    /** Accessed only by the drain task, of which at most one runs at a time. */
     private @Nullable Throwable failure;
 
     /**
-     * @param disk writes what it is given a batch for, all or nothing, and forces it; blocks
-     * @param executor blocked while something is written; one thread of it at a time
+     * Creates the group commit queue.
+     *
+     * @param disk passes a batch to its argument to be filled, then writes it atomically and fsyncs it; blocks
+     * @param executor runs the blocking writes, on one thread at a time
      */
     GroupCommit(Consumer<Consumer<WriteBatch>> disk, Executor executor) {
         this.disk = disk;
@@ -38,8 +45,10 @@ final class GroupCommit {
     }
 
     /**
-     * @param change adds itself to a batch, or fails before it has added anything; called once, by the thread that writes
-     * @return completed when the change is on disk, or failed
+     * Queues a write.
+     *
+     * @param change adds the change to a batch, or throws before adding anything; called once, on the writing thread
+     * @return a stage that completes when the change is on disk or has failed
      */
     CompletionStage<Void> write(Consumer<WriteBatch> change) {
         CompletableFuture<Void> done = new CompletableFuture<>();
@@ -62,7 +71,7 @@ final class GroupCommit {
         } while (left > 0);
     }
 
-    /** Whoever cannot read what he changes has changed nothing; that is no matter of the others. */
+    /** Adds one write to the batch. A change that throws has added nothing, so the other writes are unaffected. */
     private static void add(Waiting one, WriteBatch batch) {
         try {
             one.change.accept(batch);
@@ -76,7 +85,7 @@ final class GroupCommit {
         if (problem == null) {
             try {
                 disk.accept(batch -> group.forEach(one -> add(one, batch)));
-            } catch (RuntimeException | Error e) { // else nobody would ever write again
+            } catch (RuntimeException | Error e) { // otherwise the drain task would never run again
                 failure = e;
                 problem = e;
             }

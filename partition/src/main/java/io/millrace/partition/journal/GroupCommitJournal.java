@@ -23,10 +23,12 @@ import scala.concurrent.Future;
 import scala.jdk.javaapi.FutureConverters;
 
 /**
- * A journal for Akka Persistence in one LevelDB, made for many actors that write seldom, but then all at once: a thousand
- * elections share a few forces instead of waiting for a thousand, one after the other (see {@link GroupCommit}).
+ * An Akka Persistence journal backed by a single LevelDB database. It is designed for many actors that write rarely but
+ * simultaneously: a thousand elections share a few fsyncs instead of waiting for a thousand sequential ones (see
+ * {@link GroupCommit}).
  *
- * <p>Named as {@code akka.persistence.journal.plugin}; {@code dir} in its section says where. Akka makes it.
+ * <p>Akka instantiates it when it is selected by {@code akka.persistence.journal.plugin}. The {@code dir} setting in
+ * the plugin's section specifies the directory.
  */
 public final class GroupCommitJournal extends AsyncWriteJournal {
     private final Serialization serialization;
@@ -43,7 +45,11 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         LevelDb.loadNativeLibrary();
     }
 
-    /** @param config the plugin's section */
+    /**
+     * Opens the journal.
+     *
+     * @param config the plugin's configuration section
+     */
     public GroupCommitJournal(Config config) {
         File directory = new File(config.getString("dir"));
         this.serialization = SerializationExtension.get(context().system());
@@ -75,7 +81,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
         super.postStop();
     }
 
-    /** An empty answer: all are written. */
+    /** Writes the events. An empty result means that all writes succeeded. */
     @Override
     public Future<Iterable<Optional<Exception>>> doAsyncWriteMessages(Iterable<AtomicWrite> writes) {
         List<Map.Entry<byte[], byte[]>> rows = new ArrayList<>();
@@ -156,7 +162,7 @@ public final class GroupCommitJournal extends AsyncWriteJournal {
     }
 
     private interface Visitor {
-        /** @return whether to go on */
+        /** Visits one event and returns whether to continue the scan. */
         boolean visit(long sequenceNr, byte[] event);
     }
 

@@ -3,11 +3,18 @@ package io.millrace.partition.journal;
 import akka.actor.setup.Setup;
 import java.util.function.LongConsumer;
 
-/** Hears how long each force of the {@link GroupCommitJournal} takes: a part of the actor system's setup, since Akka makes journals. */
+/**
+ * A listener for the fsync latency of the {@link GroupCommitJournal}. It is passed in the actor system's setup, because
+ * Akka instantiates the journal.
+ */
 public final class JournalForces extends Setup {
     private final LongConsumer nanos;
 
-    /** @param nanos called by the thread that forces: quick, and throws nothing */
+    /**
+     * Creates the listener.
+     *
+     * @param nanos receives each duration on the writing thread; must be fast and must not throw
+     */
     public JournalForces(LongConsumer nanos) {
         this.nanos = nanos;
     }

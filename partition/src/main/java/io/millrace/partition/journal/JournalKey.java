@@ -5,13 +5,13 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * Where the events of one persistence id lie, in order of their sequence numbers, apart from those of any other:
+ * The LevelDB keys of one persistence id. The encoding keeps its events together and ordered by sequence number:
  *
  * <pre>
- *  length of the id, 2 │ id, UTF-8 │ sequence number, 8
+ * id length (2 bytes) │ id (UTF-8) │ sequence number (8 bytes)
  * </pre>
  *
- * Sequence numbers begin with 1; at 0 stands up to which number events were deleted.
+ * <p>Sequence numbers start at 1. The key with sequence number 0 stores the highest deleted sequence number.
  */
 final class JournalKey {
     private final byte[] prefix;
@@ -19,7 +19,7 @@ final class JournalKey {
     JournalKey(String persistenceId) {
         byte[] id = persistenceId.getBytes(StandardCharsets.UTF_8);
         if (id.length > Short.MAX_VALUE) {
-            throw new IllegalArgumentException("a persistence id of " + id.length + " bytes");
+            throw new IllegalArgumentException("persistence id is too long: " + id.length + " bytes");
         }
         this.prefix = ByteBuffer.allocate(Short.BYTES + id.length)
                 .putShort((short) id.length)

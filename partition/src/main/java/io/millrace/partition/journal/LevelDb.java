@@ -23,13 +23,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An open LevelDB that nobody uses any more once it is closed: the native library would take the process with it. What is
- * read has good checksums; what is written is forced to disk. All of it blocks.
+ * A LevelDB handle that prevents use after close, which would crash the process in native code. Reads verify checksums
+ * and writes are fsynced. All methods block.
  */
 final class LevelDb implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LevelDb.class);
 
-    /** In what LevelDB says of a damaged one. */
+    /** The text that identifies corruption in LevelDB's error messages. */
     private static final String CORRUPTION = "Corruption";
 
     private static final ReadOptions CHECKED = new ReadOptions().verifyChecksums(true);
@@ -37,7 +37,7 @@ final class LevelDb implements AutoCloseable {
 
     private final DB db;
     private final LongSupplier freeBytes;
-    /** Read by who uses the database, written by who closes it. */
+    /** Operations hold the read lock, and {@code close()} takes the write lock. */
     private final ReadWriteLock use = new ReentrantReadWriteLock();
 
     private boolean closed;
@@ -51,12 +51,18 @@ final class LevelDb implements AutoCloseable {
         NativeDB.LIBRARY.load();
     }
 
-    /** Made if there is none. Its disk must have {@link JournalRoom}. */
+    /**
+     * Opens the database, creating it if it does not exist. The disk must have the free space given by
+     * {@link JournalRoom}.
+     */
     static LevelDb open(File directory) throws IOException {
         return open(directory, directory::getUsableSpace);
     }
 
-    /** The same; one that is damaged, be it in a single row, is set aside. Replicas find that by their logs. */
+    /**
+     * Opens the database. If even one row is corrupt, moves the database aside and creates an empty one. Replicas
+     * detect the loss by comparing the journal with their logs.
+     */
     static LevelDb openOrBeginAnew(File directory) throws IOException {
         try {
             return openWhole(directory);
@@ -65,13 +71,16 @@ final class LevelDb implements AutoCloseable {
                 throw e;
             }
             File aside = new File(directory.getPath() + "-damaged-" + System.currentTimeMillis());
-            LOG.error("The journal is damaged: it is set aside as {}, and begins anew", aside, e);
+            LOG.error("The journal is corrupt; moving it to {} and creating an empty one", aside, e);
             Files.move(directory.toPath(), aside.toPath());
             return open(directory);
         }
     }
 
-    /** LevelDB looks at its tables only when it needs them: a replica whose rows are damaged would fail at each start. And of its log it leaves out what is. */
+    /**
+     * Opens the database and verifies all of it. LevelDB reads its tables lazily, so a replica with corrupt rows would
+     * otherwise fail on every start. LevelDB also silently skips corrupt records in its log.
+     */
     private static LevelDb openWhole(File directory) throws IOException {
         File[] logs = directory.listFiles((parent, name) -> name.endsWith(".log"));
         for (File log : logs == null ? new File[0] : logs) {
@@ -93,12 +102,17 @@ final class LevelDb implements AutoCloseable {
         try {
             return Files.readAllBytes(log.toPath());
         } catch (IOException e) {
-            boolean isOfDisk = e.getClass() == IOException.class; // others tell of rights, for example
+            // subclasses indicate other problems, such as missing permissions
+            boolean isOfDisk = e.getClass() == IOException.class;
             throw isOfDisk ? new IOException(CORRUPTION + ": " + log + " cannot be read", e) : e;
         }
     }
 
-    /** @param freeBytes on its disk, now */
+    /**
+     * Opens the database, creating it if it does not exist.
+     *
+     * @param freeBytes supplies the current free space on its disk
+     */
     static LevelDb open(File directory, LongSupplier freeBytes) throws IOException {
         return new LevelDb(JniDBFactory.factory.open(directory, new Options().createIfMissing(true)), freeBytes);
     }
@@ -114,9 +128,9 @@ final class LevelDb implements AutoCloseable {
     }
 
     /**
-     * Visits rows in the order of their keys.
+     * Visits rows in key order.
      *
-     * @param visitor tells whether to go on
+     * @param visitor returns whether to continue
      */
     void scan(byte[] from, Predicate<Map.Entry<byte[], byte[]>> visitor) {
         use.readLock().lock();
@@ -125,7 +139,7 @@ final class LevelDb implements AutoCloseable {
             try (DBIterator rows = db.iterator(CHECKED)) {
                 rows.seek(from);
                 while (rows.hasNext() && visitor.test(rows.next())) {
-                    // until the visitor has seen enough
+                    // continue until the visitor returns false
                 }
             }
         } catch (IOException e) {
@@ -135,7 +149,7 @@ final class LevelDb implements AutoCloseable {
         }
     }
 
-    /** All of it or nothing. */
+    /** Writes a batch atomically. */
     void write(Consumer<WriteBatch> content) {
         use.readLock().lock();
         try {
@@ -152,7 +166,7 @@ final class LevelDb implements AutoCloseable {
         }
     }
 
-    /** Waits for those that use it. */
+    /** Closes the database after all operations in progress have finished. */
     @Override
     public void close() throws IOException {
         use.writeLock().lock();

@@ -5,18 +5,21 @@ import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
 /**
- * Tells damage from a torn end in one of LevelDB's {@code .log} files, which hold what is in no table yet. LevelDB itself skips both
- * without a word: what comes back then is an older state, or one with a hole.
+ * A checker that distinguishes corruption from a torn final write in a LevelDB {@code .log} file, which holds the
+ * writes that are not in a table yet. LevelDB silently skips both, and then returns an older state or a state with
+ * missing writes.
  *
- * <p>Each write is forced before the next one begins. So behind one that was torn there is none; behind a bad record there may be pieces of
- * the same write, but the beginning of another only if it was good once. Damage to the very last write cannot be told from a torn one.
+ * <p>Each write is fsynced before the next one starts, so no write follows a torn one. An invalid record may be
+ * followed by fragments of the same write. If it is followed by the start of another write, it was once valid and is
+ * now corrupt. Corruption of the very last write is indistinguishable from a torn write.
  *
  * <pre>
- *  blocks of 32 KiB, each of records:  checksum, 4 │ length, 2 │ type, 1 │ data
- *  type: FULL = 1, FIRST = 2, MIDDLE = 3, LAST = 4 piece of a write; little endian; less than 7 bytes at the end of a block are zeros
+ * 32 KiB blocks of records:  checksum (4 bytes) │ length (2) │ type (1) │ data
+ * type is the fragment of a write: FULL = 1, FIRST = 2, MIDDLE = 3, LAST = 4
+ * integers are little-endian; a block remainder of less than 7 bytes is filled with zeros
  * </pre>
  *
- * The format is that of LevelDB's {@code doc/log_format.md}.
+ * <p>The format is described in LevelDB's {@code doc/log_format.md}.
  */
 final class LevelDbLog {
     private static final int BLOCK_BYTES = 32 << 10;
@@ -26,7 +29,7 @@ final class LevelDbLog {
     private static final byte FIRST = 2;
     private static final byte LAST = 4;
 
-    /** What LevelDB adds to a checksum, since it covers data that may hold checksums. */
+    /** The constant with which LevelDB masks checksums, because the checksummed data may itself contain checksums. */
     private static final int MASK_DELTA = 0xa282ead8;
 
     private LevelDbLog() {}
@@ -43,7 +46,7 @@ final class LevelDbLog {
                     return true;
                 }
                 hasBad |= !isGood;
-                // The length of a bad one may be what is bad: the next may begin anywhere.
+                // The length of an invalid record may be corrupt, so the next record can start at any byte.
                 at += isGood ? HEADER_BYTES + lengthAt(bytes, at) : 1;
             }
         }

@@ -2,17 +2,22 @@ package io.millrace.partition.link;
 
 import java.nio.ByteBuffer;
 
-/** A group's member on this broker. Called by the thread of all links: it hands on, and does not wait. */
+/**
+ * Receives frames for the local member of a Raft group. Called on the event loop of all peer connections, so it must
+ * not block.
+ */
 public interface FrameReceiver {
     /**
-     * @param peer the process that has sent it, as Akka addresses it
-     * @param frame on the heap, and the receiver's to keep
+     * Handles a frame.
+     *
+     * @param peer the Akka address of the sending broker
+     * @param frame a heap buffer that the receiver may keep
      */
     void received(String peer, ByteBuffer frame);
 
     /**
-     * The other side has closed the connection over which this process had sent, mostly because it has ended: a killed process is known at
-     * once. One whose machine is lost, or that stands still, closes nothing.
+     * Called when a peer closes the connection it was sending on, usually because its process exited. A killed process
+     * is therefore detected immediately. A crashed host or a paused process closes nothing.
      */
     void ended(String peer);
 }

@@ -4,11 +4,12 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The first frame of a link: magic (4 bytes), and length (2) and UTF-8 of each of these. It is answered with one byte, or the end of the connection.
+ * The first frame on a peer connection: a 4-byte magic number, then each field as a 2-byte length and UTF-8 bytes. The
+ * receiver accepts with one byte or rejects by closing the connection.
  *
- * @param clusterId of the sender
- * @param from the process that sends, as Akka addresses it
- * @param to the process that is meant
+ * @param clusterId the sender's cluster id
+ * @param from the Akka address of the sender
+ * @param to the Akka address of the intended receiver
  */
 record Greeting(String clusterId, String from, String to) {
     /** "MRL1" */
@@ -28,12 +29,14 @@ record Greeting(String clusterId, String from, String to) {
     }
 
     /**
-     * @param frame without its length
-     * @throws IllegalArgumentException if this is none
+     * Parses a handshake frame.
+     *
+     * @param frame the frame without its length prefix
+     * @throws IllegalArgumentException if the frame is not a valid handshake
      */
     static Greeting parse(ByteBuffer frame) {
         if (frame.remaining() < Integer.BYTES || frame.getInt() != MAGIC) {
-            throw new IllegalArgumentException("this is no Millrace broker, or one of another version");
+            throw new IllegalArgumentException("Peer is not a Millrace broker, or uses another protocol version");
         }
         return new Greeting(text(frame), text(frame), text(frame));
     }
@@ -45,7 +48,7 @@ record Greeting(String clusterId, String from, String to) {
     private static String text(ByteBuffer from) {
         int length = from.remaining() < Short.BYTES ? -1 : from.getShort();
         if (length < 0 || length > from.remaining()) {
-            throw new IllegalArgumentException("a greeting that is cut off");
+            throw new IllegalArgumentException("Truncated handshake");
         }
         byte[] utf8 = new byte[length];
         from.get(utf8);

@@ -1,8 +1,8 @@
 package io.millrace.partition.link;
 
 /**
- * The Raft group that a frame is for: a partition of a topic.
+ * Identifies the Raft group (a topic partition) that a frame is addressed to.
  *
- * @param topicId 0 for the cluster's own metadata
+ * @param topicId 0 for the metadata group
  */
 public record GroupKey(long topicId, int partition) {}

@@ -8,26 +8,26 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import org.jspecify.annotations.Nullable;
 
-/** What another broker says to this one. Only by the links' thread. */
+/** A connection on which another broker sends frames to this one. Confined to the event loop. */
 final class InboundLink implements LinkChannel {
-    /** Whom it leads to. */
+    /** Callbacks from the connection to its owner. */
     interface Host {
         boolean welcomes(Greeting greeting);
 
-        /** This process has greeted, and is welcome. */
+        /** Called when a peer's handshake has been accepted. */
         void greeted(InboundLink link, String peer);
 
         @Nullable FrameReceiver receiver(GroupKey group);
 
-        /** The process that has greeted has closed it. */
+        /** Called when the peer closes the connection after a successful handshake. */
         void ended(InboundLink link, String peer);
     }
 
-    /** Of who has not said yet who he is. */
+    /** Frame size limit until the handshake is complete. */
     private static final int GREETING_BYTES_MAX = 4_096;
 
     private final SocketChannel channel;
-    /** The loop's. */
+    /** The event loop's shared read buffer. */
     private final ByteBuffer incoming;
 
     private final FrameAssembler frames;
@@ -57,7 +57,7 @@ final class InboundLink implements LinkChannel {
         if (sender == null) {
             Greeting greeting = Greeting.parse(frame);
             if (!host.welcomes(greeting)) {
-                throw new IllegalArgumentException("not for this broker: " + greeting);
+                throw new IllegalArgumentException("Handshake is addressed to another broker or cluster: " + greeting);
             }
             peer = greeting.from();
             host.greeted(this, greeting.from());
@@ -65,7 +65,7 @@ final class InboundLink implements LinkChannel {
         } else if (!frame.hasRemaining()) {
             answer();
         } else {
-            // Without a member of that group here, the sender hears nothing, and asks for it through Akka.
+            // If the group has no member here, the sender gets no response and starts the member through Akka.
             FrameReceiver receiver = host.receiver(new GroupKey(frame.getLong(), frame.getInt()));
             if (receiver != null) {
                 receiver.received(sender, frame.slice());
@@ -75,7 +75,7 @@ final class InboundLink implements LinkChannel {
 
     private void answer() {
         try {
-            channel.write(ByteBuffer.allocate(1)); // there is always room for the only thing that is said
+            channel.write(ByteBuffer.allocate(1)); // nothing else is ever written, so the socket buffer has space
         } catch (IOException e) {
             close();
         }

@@ -4,9 +4,9 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Supplier;
 
-/** What members of Raft groups need of {@link PeerLinks}. For any thread. */
+/** The part of {@link PeerLinks} that Raft group members use. Thread-safe. */
 public interface Links {
-    /** There are none. */
+    /** A transport without any connections. */
     Links NONE = new Links() {
         @Override
         public void join(GroupKey group, FrameReceiver member) {}
@@ -20,17 +20,18 @@ public interface Links {
         }
     };
 
-    /** Gives a group's frames to its member on this broker, instead of to one that was there before. */
+    /** Routes a group's frames to its local member, replacing any earlier registration. */
     void join(GroupKey group, FrameReceiver member);
 
     void leave(GroupKey group, FrameReceiver member);
 
     /**
-     * Does not wait, and does not promise that it arrives. Frames of one sender arrive in order as long as the link stands.
+     * Sends a message without blocking. Delivery is not guaranteed. Frames from one sender arrive in order as long as
+     * the connection stays open.
      *
-     * @param peer the other process, as Akka addresses it
-     * @param message asked only if there is a link; in pieces, which are read later: nobody may write to them any more
-     * @return false if there is no link
+     * @param peer the Akka address of the other broker
+     * @param message called only if there is a connection. The buffers are read later and must not be modified.
+     * @return false if there is no connection
      */
     boolean send(String peer, GroupKey group, Supplier<List<ByteBuffer>> message);
 }

@@ -14,10 +14,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What this broker says to another one. Whoever sends writes to the socket himself, along with what others have brought meanwhile; when the
- * socket takes no more, the thread of all links goes on.
+ * A connection on which this broker sends frames to another one. The sending thread writes to the socket itself,
+ * together with any frames that other threads queued in the meantime. When the socket buffer is full, the event loop
+ * continues the write.
  *
- * <p>A frame that finds the queue full is lost, as on a bad network: Raft sends again what matters.
+ * <p>A frame is dropped if the queue is full. Raft treats that as network loss and retransmits.
  */
 final class OutboundLink implements LinkChannel {
     private static final long NOT_ASKED = Long.MIN_VALUE;
@@ -29,22 +30,22 @@ final class OutboundLink implements LinkChannel {
     private final Runnable onLoss;
     private final FrameWriter writer;
     private final AtomicLong framesSent = new AtomicLong();
-    /** These only of the links' thread. */
+    /** The next three fields are confined to the event loop. */
     private long framesWhenAsked;
 
     private long progressSeen;
     private long askedMillis;
 
-    /** Once the other side has answered the greeting. */
+    /** True once the peer has acknowledged the handshake. */
     private volatile boolean established;
 
     /**
-     * Begins to connect.
+     * Starts connecting.
      *
-     * @param channel not blocking
-     * @param from which address; null: as the system chooses
-     * @param onLoss is told of each frame that finds the queue full
-     * @throws IOException if that cannot even be tried
+     * @param channel a non-blocking channel
+     * @param from the local address, or null to let the operating system choose
+     * @param onDrop called for each frame that is dropped because the queue is full
+     * @throws IOException if the connection attempt cannot be started
      */
     OutboundLink(
             SocketChannel channel,
@@ -69,10 +70,10 @@ final class OutboundLink implements LinkChannel {
     }
 
     /**
-     * For any thread; does not wait.
+     * Sends a frame without blocking. Thread-safe.
      *
-     * @param message in pieces that are read later
-     * @return false if the link is closed
+     * @param message buffers that are read later
+     * @return false if the connection is closed
      */
     boolean send(List<ByteBuffer> message) {
         if (!isEstablished()) {
@@ -87,7 +88,7 @@ final class OutboundLink implements LinkChannel {
         return true;
     }
 
-    /** Only by the links' thread, as all that follows. */
+    /** This method and the following ones run on the event loop. */
     @Override
     public void onReady() throws IOException {
         if (key.isConnectable()) {
@@ -110,14 +111,16 @@ final class OutboundLink implements LinkChannel {
     }
 
     /**
-     * Asks whether the other side still takes what is written, if anything was since it was asked last.
+     * Pings the peer if any frame was sent since the last ping.
      *
-     * @return whether it owes an answer for so long that it is to be given up
+     * @return whether a ping has gone unacknowledged for longer than the timeout, so that the connection should be
+     *     closed
      */
     boolean isSilent(long nowMillis, long patienceMillis) {
         if (askedMillis != NOT_ASKED) {
             if (writer.queuedBytes() > 0 && writer.progress() != progressSeen) {
-                progressSeen = writer.progress(); // the question is still in line, behind much else that moves
+                // the ping is still queued behind other data, but the queue is draining
+                progressSeen = writer.progress();
                 askedMillis = nowMillis;
             }
             return nowMillis - askedMillis > patienceMillis;

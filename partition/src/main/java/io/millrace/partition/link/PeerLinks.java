@@ -27,29 +27,31 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * The links of one broker to and from all others, with the one thread that looks after them. What it cannot do it leaves to the caller, who has Akka
- * to fall back on: a link that is not there, or has broken, is never waited for.
+ * The connections between this broker and all other brokers, and the event loop that serves them. Sending never waits
+ * for a missing or broken connection. The caller falls back to Akka instead.
  */
 public final class PeerLinks implements Links, Closeable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerLinks.class);
 
-    /** A broker that starts takes some time until it knows its cluster. Then somebody should look. */
+    /** Delay before a failing connection is logged. A starting broker needs some time to learn its cluster id. */
     private static final long TELL_AFTER_MILLIS = 60_000;
 
     private static final long NOT_FAILING = Long.MAX_VALUE;
     private static final long TOLD = Long.MAX_VALUE - 1;
 
-    /** As with Akka's failure detector, a process that is busy for some seconds is not gone. */
+    /** Like Akka's failure detector, these timeouts tolerate a peer that is busy for a few seconds. */
     private static final Pace USUAL_PACE = new Pace(500, 1_000, 5_000);
 
     /**
-     * @param listen where others connect to; with port 0 any that is free
-     * @param outboundHost from which this broker connects; empty: as the system chooses
-     * @param self this process, as Akka addresses it
-     * @param clusterId empty while it is not known: there are no links then
-     * @param frameBytesMax the largest that is taken
-     * @param queueBytesMax that wait for one peer; more are lost
-     * @param admission whether to keep a connection that was just accepted
+     * Configuration of the peer connections.
+     *
+     * @param listen the address to listen on; port 0 picks a free port
+     * @param outboundHost the local host for outbound connections; empty to let the operating system choose
+     * @param self the Akka address of this broker
+     * @param clusterId returns an empty string until the id is known; no connections are made until then
+     * @param frameBytesMax the largest frame accepted
+     * @param queueBytesMax the send queue limit per peer; further frames are dropped
+     * @param admission decides whether to keep a newly accepted connection
      */
     public record Settings(
             InetSocketAddress listen,
@@ -61,13 +63,17 @@ public final class PeerLinks implements Links, Closeable {
             Predicate<SocketChannel> admission) {}
 
     /**
-     * @param tickMillis from one look at all links to the next
-     * @param retryMillis from one attempt to connect to the next
-     * @param patienceMillis with a peer that does not answer
+     * Intervals and timeouts.
+     *
+     * @param tickMillis the interval between checks of all connections
+     * @param retryMillis the interval between connection attempts
+     * @param timeoutMillis how long to wait for an unresponsive peer
      */
     record Pace(long tickMillis, long retryMillis, long patienceMillis) {}
 
-    /** Another broker's process. All but {@code link} only by the links' thread. */
+    /**
+     * An incarnation of another broker. All mutable fields except {@code connection} are confined to the event loop.
+     */
     private static final class Peer {
         final InetSocketAddress address;
         volatile @Nullable OutboundLink link;
@@ -86,12 +92,16 @@ public final class PeerLinks implements Links, Closeable {
     private final Map<String, Peer> peers = new ConcurrentHashMap<>();
     private final Map<GroupKey, FrameReceiver> receivers = new ConcurrentHashMap<>();
     private final LongAdder framesLost = new LongAdder();
-    /** The latest link from each other process. Only by the links' thread. */
+    /** The latest inbound connection from each peer. Confined to the event loop. */
     private final Map<String, InboundLink> guests = new HashMap<>();
-    /** Those that have not greeted yet, and since when they are there. Only by the links' thread. */
+    /** Connections that have not sent a handshake yet, with their accept times. Confined to the event loop. */
     private final Map<InboundLink, Long> strangers = new HashMap<>();
 
-    /** @throws IOException if nobody can listen there */
+    /**
+     * Binds the listener and starts the event loop.
+     *
+     * @throws IOException if the address cannot be bound
+     */
     public static PeerLinks open(Settings settings) throws IOException {
         return open(settings, USUAL_PACE);
     }
@@ -100,7 +110,7 @@ public final class PeerLinks implements Links, Closeable {
         Acceptor door = Acceptor.bind(
                 settings.listen(),
                 settings.admission(),
-                trouble -> LOG.warn("Cannot take a connection of another broker: {}", trouble.getMessage()));
+                trouble -> LOG.warn("Cannot accept a peer connection: {}", trouble.getMessage()));
         try {
             return new PeerLinks(settings, pace, door);
         } catch (IOException e) {
@@ -117,17 +127,17 @@ public final class PeerLinks implements Links, Closeable {
                  new ChannelLoop.Tick(pace.tickMillis(), this::lookAfterAll), trouble -> LOG.atLevel(
                                 trouble instanceof Error ? Level.ERROR : Level.DEBUG)
                         .setCause(trouble)
-                        .log("A link ends"));
+                        .log("Closing a peer connection after an error"));
         door.open(loop, this::letIn);
         loop.start("peer-links");
     }
 
-    /** Where others connect to. */
+    /** Returns the port that peers connect to. */
     public int port() {
         return door.port();
     }
 
-    /** There is a link to it from now on, or soon, and again whenever it breaks. */
+    /** Adds a peer. The connection is opened in the background and reopened whenever it breaks. */
     public void found(String peer, InetSocketAddress address) {
         Peer known = peers.get(peer);
         if (known == null || !known.address.equals(address)) {
@@ -136,7 +146,7 @@ public final class PeerLinks implements Links, Closeable {
         }
     }
 
-    /** It has left for good. */
+    /** Removes a peer that has left permanently, and closes its connection. */
     public void lost(String peer) {
         Peer gone = peers.remove(peer);
         OutboundLink link = gone == null ? null : gone.link;
@@ -145,7 +155,7 @@ public final class PeerLinks implements Links, Closeable {
         }
     }
 
-    /** How many processes there is a link to. */
+    /** Returns the number of established outbound connections. */
     public int count() {
         int count = 0;
         for (Peer peer : peers.values()) {
@@ -155,14 +165,14 @@ public final class PeerLinks implements Links, Closeable {
         return count;
     }
 
-    /** Whether the connection to this process is established. It closes as soon as that process exits. */
+    /** Returns whether the connection to a peer is established. It closes as soon as the peer's process exits. */
     public boolean isConnected(String peer) {
         Peer known = peers.get(peer);
         OutboundLink link = known == null ? null : known.link;
         return link != null && link.isEstablished();
     }
 
-    /** Frames that found the queue for their peer full, since the start. */
+    /** Returns the number of frames dropped since startup because a peer's queue was full. */
     public long framesLost() {
         return framesLost.sum();
     }
@@ -200,7 +210,7 @@ public final class PeerLinks implements Links, Closeable {
         loop.close();
     }
 
-    // ------------------------------------------------------------------------------------------ the links' thread
+    // Event loop
 
     private void lookAfterAll() {
         door.retry();
@@ -225,7 +235,8 @@ public final class PeerLinks implements Links, Closeable {
         if (now >= peer.nextAttemptMillis && !clusterId.isEmpty()) {
             peer.nextAttemptMillis = now + pace.retryMillis();
             Greeting greeting = new Greeting(clusterId, settings.self(), name);
-            // Looked up anew each time, since the other may have moved; elsewhere, since that may take long.
+            // Resolve the address on every attempt, because it may have changed. DNS can be slow, so do it off the
+            // event loop.
             var unused = CompletableFuture.supplyAsync(
                             () -> new InetSocketAddress(peer.address.getHostString(), peer.address.getPort()))
                     .thenAccept(address -> loop.execute(() -> connect(name, peer, address, greeting)));
@@ -238,7 +249,7 @@ public final class PeerLinks implements Links, Closeable {
         } else if (peer.failingSinceMillis != TOLD && now - peer.failingSinceMillis > TELL_AFTER_MILLIS) {
             peer.failingSinceMillis = TOLD;
             LOG.warn(
-                    "No link to the broker at {}: it cannot be reached at its replication port, {}. Replication goes on through its cluster port, and is slower",
+                    "Cannot connect to broker {} on its replication port {}. " + "Replication continues over the cluster port, which is slower",
                     name,
                     peer.address);
         }
@@ -246,7 +257,7 @@ public final class PeerLinks implements Links, Closeable {
 
     @SuppressWarnings("ReferenceEquality")
     private void connect(String name, Peer peer, InetSocketAddress address, Greeting greeting) {
-        boolean isLost = peers.get(name) != peer; // while its address was looked up
+        boolean isLost = peers.get(name) != peer; // removed during address resolution
         if (isLost || (peer.link != null && peer.link.isOpen())) {
             return;
         }
@@ -284,7 +295,9 @@ public final class PeerLinks implements Links, Closeable {
         strangers.put(link, nowMillis());
     }
 
-    /** Of a machine that was lost nobody hears that its links have ended: its next one tells. */
+    /**
+     * Tracks inbound connections. A crashed host sends no FIN, so a peer's old connection is closed when it reconnects.
+     */
     private final class Reception implements InboundLink.Host {
         @Override
         public boolean welcomes(Greeting greeting) {

@@ -4,12 +4,12 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 
 /**
- * Direct buffers shared by all logs of the process, so that a log that nobody writes to holds none, and so that the JDK
- * does not keep a hidden one per thread as large as the largest heap buffer ever written. It grows to as many as are in use
- * at the same time, which is one or two for each thread that works on a log.
+ * A pool of direct buffers shared by all logs in the process. With it, an idle log holds no buffer, and the JDK does
+ * not cache a hidden per-thread buffer as large as the largest heap buffer ever written. The pool grows to the peak
+ * number of buffers in use, which is one or two per thread that works on a log.
  *
- * <p>They are cut from slabs that fit huge pages, which {@code bin/millrace} has the C library ask for: a disk then gets a
- * direct write in one piece, instead of one for every 4 KiB (docs/decisions/006).
+ * <p>Buffers are sliced from slabs aligned to huge pages, which {@code bin/millrace} enables in the C library. A direct
+ * write then reaches the disk in one piece instead of one piece per 4 KiB (decision 006).
  */
 final class BufferPool {
     private static final int HUGE_PAGE_BYTES = 2 * 1024 * 1024;
@@ -22,7 +22,7 @@ final class BufferPool {
 
     private final ArrayDeque<ByteBuffer> idle = new ArrayDeque<>();
 
-    /** A cleared buffer of {@link #BUFFER_BYTES}, big endian, that begins at a multiple of a block in memory. */
+    /** Returns a cleared, big-endian, block-aligned buffer of {@link #BUFFER_BYTES}. */
     synchronized ByteBuffer borrow() {
         if (idle.isEmpty()) {
             ByteBuffer slab =

@@ -5,28 +5,30 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * The memory that the {@link EntryCache}s of one broker share. Where it does not suffice, those that have changed least
- * recently are emptied: who reads there reads files.
+ * The memory budget shared by the {@link EntryCache}s of one broker. When it is exceeded, the least recently modified
+ * caches are evicted, and their readers fall back to the segment files.
  *
- * <p>Thread-safe. A cache is looked at, and emptied, while the lock of this space is held; so none may call it while it
- * holds its own.
+ * <p>Thread-safe. This class calls into caches while holding its own lock, so a cache must not call it while holding
+ * the cache's lock.
  */
 public final class CacheSpace {
     /**
-     * @param bytesPerCache the most recent entries of each log, up to this
-     * @param bytes of all of them
+     * The size limits.
+     *
+     * @param bytesPerCache the limit for the cache of one log
+     * @param bytes the limit for all caches together
      */
     public record Limits(long bytesPerCache, long bytes) {
         public Limits {
             if (bytesPerCache < 0 || bytes < 0) {
-                throw new IllegalArgumentException(bytesPerCache + " bytes for each cache, " + bytes + " for all");
+                throw new IllegalArgumentException("cache limits must not be negative: " + bytesPerCache + " bytes per cache, " + bytes + " in total");
             }
         }
     }
 
     private final Limits limits;
 
-    /** What each held when it was looked at last; the least recently changed first. */
+    /** The last known size of each cache, least recently modified first. */
     private final Map<EntryCache, Long> sizes = new LinkedHashMap<>(16, 0.75f, true);
 
     private long sizeBytes;
@@ -39,7 +41,7 @@ public final class CacheSpace {
         return limits;
     }
 
-    /** It holds more, or less. Others make room for it, as far as they may. */
+    /** Records that the size of a cache has changed, and evicts unpinned entries while the budget is exceeded. */
     synchronized void changed(EntryCache cache) {
         look(cache);
         for (int left = sizes.size(); left > 0 && sizeBytes > limits.bytes(); left--) {
@@ -56,7 +58,7 @@ public final class CacheSpace {
         sizeBytes += now - (before == null ? 0 : before);
     }
 
-    /** What all of them hold. */
+    /** Returns the total size of all caches. */
     public synchronized long sizeBytes() {
         return sizeBytes;
     }

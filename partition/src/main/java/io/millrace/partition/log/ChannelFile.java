@@ -14,13 +14,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A file of the file system. Reads and small writes go through the page cache, by pooled direct buffers where the caller
- * has a heap buffer. Of a large write, the whole blocks go past it (O_DIRECT), where the file system can do that: they
- * are forced at once and mostly read from memory of ours, so all that the page cache adds is another copy and, where it
- * is full, the search for room (measured in docs/decisions/006).
+ * A {@code StorageFile} backed by a file channel. Reads and small writes go through the page cache, using pooled direct
+ * buffers if the caller passes a heap buffer. The whole blocks of a large write bypass the page cache (O_DIRECT) if the
+ * file system supports it. Such data is flushed immediately and mostly read from our own cache, so the page cache would
+ * only add a copy and, when full, the cost of page reclaim (measured in decision 006).
  */
 final class ChannelFile implements StorageFile {
-    /** What addresses, positions and lengths of direct writes are multiples of; file systems ask for this or less. */
+    /** The alignment of addresses, positions and lengths for direct writes. File systems require at most this. */
     static final int BLOCK_BYTES = 4096;
 
     private static final Logger LOG = LoggerFactory.getLogger(ChannelFile.class);
@@ -28,7 +28,7 @@ final class ChannelFile implements StorageFile {
     private final Path path;
     private final FileChannel channel;
 
-    /** For direct writes, from the first large one on. */
+    /** The channel for direct writes, opened at the first large write. */
     private @Nullable FileChannel direct;
 
     private boolean directRefused;
@@ -72,7 +72,7 @@ final class ChannelFile implements StorageFile {
             try {
                 read = channel.read(target, position + total);
             } catch (IOException e) {
-                boolean isOfDisk = e.getClass() == IOException.class; // others tell of a closed channel
+                boolean isOfDisk = e.getClass() == IOException.class; // subclasses indicate a closed channel
                 throw isOfDisk ? new UnreadableException(path.toString(), position + total, e) : e;
             }
             if (read < 0) {
@@ -103,7 +103,7 @@ final class ChannelFile implements StorageFile {
         write(channel, source.limit(end), at);
     }
 
-    /** Returns where the next write belongs. */
+    /** Writes all remaining bytes and returns the position after them. */
     private static long write(FileChannel to, ByteBuffer source, long position) throws IOException {
         long at = position;
         while (source.hasRemaining()) {
@@ -119,7 +119,7 @@ final class ChannelFile implements StorageFile {
                     direct = FileChannel.open(path, StandardOpenOption.WRITE, ExtendedOpenOption.DIRECT);
                 }
             } catch (IOException | UnsupportedOperationException e) {
-                LOG.debug("{}: no direct writes", path, e);
+                LOG.debug("{}: direct I/O is not available", path, e);
             }
             directRefused = direct == null;
         }
@@ -128,7 +128,7 @@ final class ChannelFile implements StorageFile {
 
     @Override
     public void force() throws IOException {
-        channel.force(false); // fdatasync: the size goes with it when it changed, the modification time does not
+        channel.force(false); // fdatasync: flushes a changed size, but not the modification time
     }
 
     @Override

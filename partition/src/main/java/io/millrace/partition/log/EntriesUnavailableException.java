@@ -2,7 +2,10 @@ package io.millrace.partition.log;
 
 import java.io.IOException;
 
-/** The entries asked for are not in the log: trimmed, truncated while they were being read, or the log is closed. */
+/**
+ * Thrown when the requested entries are not in the log, because its prefix was truncated, they were truncated during
+ * the read, or the log is closed.
+ */
 public class EntriesUnavailableException extends IOException {
     private static final long serialVersionUID = 1;
 

@@ -9,18 +9,18 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The most recent entries of one replica, without gaps, up to the limits of the space that it shares with others: tail
- * reads do not touch the disk. What {@link #keepFrom} names stays beyond these limits: the disk does not have it yet, and
- * may have other entries in its place.
+ * A cache of the most recent contiguous entries of one replica, so that tail reads do not touch the disk. Its size is
+ * limited by a budget that it shares with other caches. Entries pinned by {@link #keepFrom} are exempt from the limits,
+ * because they are not on disk yet and the disk may still hold different entries at their indexes.
  *
- * <p>One thread adds and removes, and the others of the space may empty it; any number look up. Every call holds a lock
- * for as long as it takes to copy a few references, never during I/O. An empty cache holds nothing but its fields.
+ * <p>One thread adds and removes entries, other caches may trigger eviction, and any number of threads may read. The
+ * lock is held only to copy a few references and never during I/O. An empty cache holds no arrays.
  */
 public final class EntryCache {
-    /** What an entry costs beside its payload: the objects around it, roughly. */
+    /** The approximate memory overhead of an entry in addition to its payload. */
     private static final int ENTRY_OVERHEAD_BYTES = 96;
 
-    /** A next offset that is not known: the first record to come tells. */
+    /** An unknown next offset. It is derived from the next record that is appended. */
     public static final long UNKNOWN = -1;
 
     private static final int SLOTS_MIN = 16;
@@ -30,7 +30,7 @@ public final class EntryCache {
     private final CacheSpace space;
     private final OffsetReader offsets;
 
-    /** Rings of the same length, a power of two; the entry with index i is in slot i modulo that. */
+    /** Two ring buffers of the same power-of-two length. The entry with index i is in slot i modulo that length. */
     private @Nullable Entry[] entries = NO_ENTRIES;
 
     private long[] nextOffsets = NO_OFFSETS;
@@ -38,21 +38,21 @@ public final class EntryCache {
     private long firstIndex;
     private int count;
     private long sizeBytes;
-    /** This entry and all after it are not dropped to make room. */
+    /** Entries from this index on are never evicted. */
     private long keptFrom = Long.MAX_VALUE;
 
     private long keptBytes;
 
-    /** Of the first record in or after the first entry. */
+    /** The offset of the first record in or after the first cached entry. */
     private long baseOffset;
 
     private long nextOffset;
 
     /**
-     * An empty cache.
+     * Creates an empty cache.
      *
-     * @param space bounds it; not even the most recent entry is kept if it alone is larger
-     * @param nextOffset of the first record that will be added, or {@link #UNKNOWN}
+     * @param space the budget; even the most recent entry is evicted if it alone exceeds the limit
+     * @param nextOffset the offset of the first record that will be added, or {@link #UNKNOWN}
      */
     public EntryCache(CacheSpace space, OffsetReader offsets, long nextOffset) {
         this.space = space;
@@ -61,9 +61,9 @@ public final class EntryCache {
     }
 
     /**
-     * Adds the entries that were appended to the log, and drops the oldest to make room.
+     * Adds entries that were appended to the log, evicting the oldest entries as needed.
      *
-     * @throws IllegalArgumentException if they do not follow what is cached
+     * @throws IllegalArgumentException if they do not directly follow the cached entries
      */
     public void append(List<Entry> appended) {
         synchronized (this) {
@@ -99,7 +99,7 @@ public final class EntryCache {
         shrinkTo(space.limits().bytesPerCache());
     }
 
-    /** None of the cached entries has a record, or the offset would be known. */
+    /** Sets the offset of all cached entries. None of them has a record, or the offset would already be known. */
     private void learnNextOffset(long offset) {
         nextOffset = offset;
         baseOffset = offset;
@@ -109,8 +109,8 @@ public final class EntryCache {
     }
 
     /**
-     * The entries of a range, as far as their payloads fit into {@code maxBytes}, at least one; or nothing if the first
-     * is not cached: then the log has it, or nobody.
+     * Returns entries of the range, as many as fit into {@code maxBytes} of payload but at least one. Returns empty if
+     * the first entry is not cached.
      */
     public synchronized Optional<List<Entry>> read(long from, long toInclusive, int maxBytes) {
         if (!isCached(from) || toInclusive < from) {
@@ -130,14 +130,14 @@ public final class EntryCache {
         return Optional.of(found);
     }
 
-    /** The index of the entry that holds the record with an offset, or nothing if that is not cached. */
+    /** Returns the index of the entry that contains the offset, or empty if that entry is not cached. */
     public synchronized OptionalLong indexOfOffset(long offset) {
         if (count == 0 || offset >= nextOffset || offset < baseOffset) {
             return OptionalLong.empty();
         }
         long low = firstIndex;
         long high = firstIndex + count - 1;
-        while (low < high) { // the first entry whose records end after the offset
+        while (low < high) { // find the first entry whose records end after the offset
             long middle = (low + high) >>> 1;
             if (nextOffsets[slotOf(middle)] > offset) {
                 high = middle;
@@ -148,19 +148,19 @@ public final class EntryCache {
         return OptionalLong.of(low);
     }
 
-    /** The offset after the last record of all entries up to an index, or nothing if that is not cached. */
+    /** Returns the offset after the last record up to the given index, or empty if that entry is not cached. */
     public synchronized OptionalLong nextOffsetAt(long index) {
         return isCached(index) && nextOffsets[slotOf(index)] != UNKNOWN
                 ? OptionalLong.of(nextOffsets[slotOf(index)])
                 : OptionalLong.empty();
     }
 
-    /** The oldest entry that is cached, or nothing if none is. */
+    /** Returns the index of the oldest cached entry, or empty if the cache is empty. */
     public synchronized OptionalLong firstIndex() {
         return count > 0 ? OptionalLong.of(firstIndex) : OptionalLong.empty();
     }
 
-    /** This entry and all after it stay, whatever they cost, until a later index is named here; the others need not. */
+    /** Pins all entries from this index on, regardless of their size, and unpins earlier entries. */
     public void keepFrom(long index) {
         synchronized (this) {
             keptFrom = index;
@@ -173,7 +173,7 @@ public final class EntryCache {
         space.changed(this);
     }
 
-    /** Nobody will need any of it any more. */
+    /** Removes all entries, including pinned ones. */
     public void clear() {
         synchronized (this) {
             keptFrom = Long.MAX_VALUE;
@@ -182,15 +182,15 @@ public final class EntryCache {
         space.changed(this);
     }
 
-    /** Others need the room. Only what must be kept stays. */
+    /** Evicts all unpinned entries to free memory for other caches. */
     synchronized void giveWay() {
         shrinkTo(0);
     }
 
     /**
-     * Drops the entries from an index on, as the log did.
+     * Removes the entries from the given index on, mirroring a truncation of the log.
      *
-     * @param nextOffsetThere the log's next offset afterwards, or {@link #UNKNOWN}
+     * @param nextOffsetThere the log's next offset after the truncation, or {@link #UNKNOWN}
      */
     public void truncateFrom(long index, long nextOffsetThere) {
         synchronized (this) {
@@ -207,7 +207,7 @@ public final class EntryCache {
         space.changed(this);
     }
 
-    /** Drops the oldest entries until at most so many bytes are held, or only what must be kept. */
+    /** Evicts the oldest entries until the size is at most {@code bytes} or only pinned entries remain. */
     private void shrinkTo(long bytes) {
         while (count > 0 && sizeBytes > bytes && firstIndex < keptFrom) {
             sizeBytes -= costOf(entryAt(firstIndex));
@@ -219,12 +219,12 @@ public final class EntryCache {
         releaseIfEmpty();
     }
 
-    /** What those of {@link #keepFrom} cost. */
+    /** Returns the size of the entries pinned by {@link #keepFrom}. */
     public synchronized long keptBytes() {
         return keptBytes;
     }
 
-    /** What the cached entries cost, their objects included. */
+    /** Returns the size of the cached entries, including object overhead. */
     public synchronized long sizeBytes() {
         return sizeBytes;
     }
@@ -236,7 +236,7 @@ public final class EntryCache {
     private Entry entryAt(long index) {
         Entry entry = entries[slotOf(index)];
         if (entry == null || entry.index() != index) {
-            throw new IllegalStateException("entry " + index + " is not where it should be");
+            throw new IllegalStateException("entry " + index + " is missing from its cache slot");
         }
         return entry;
     }

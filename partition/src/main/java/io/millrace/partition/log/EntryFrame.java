@@ -4,7 +4,7 @@ import io.millrace.partition.raft.Payload;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
-/** Where the fields of a frame are; the layout and its reasons are in the package description. */
+/** Field positions and checksums of a frame. See the package documentation for the layout and its rationale. */
 final class EntryFrame {
     static final int CRC = 0;
     static final int LENGTH = 4;
@@ -15,7 +15,7 @@ final class EntryFrame {
     static final int TYPE = 40;
     static final int HEADER_BYTES = 41;
 
-    /** In the place of an entry's type: not an entry, but a note on how much is durable. */
+    /** The type code of a flush marker, a frame that records the durable index and is not an entry. */
     static final byte MARK = 0;
 
     private EntryFrame() {}
@@ -24,7 +24,7 @@ final class EntryFrame {
         return Math.addExact(HEADER_BYTES, payload.sizeBytes());
     }
 
-    /** Puts a header at the start of an array, the checksum over header and payload included. */
+    /** Writes a frame header at the start of the array, including the checksum of the header and the payload. */
     static void encodeHeader(
             byte[] array,
             long salt,
@@ -54,14 +54,18 @@ final class EntryFrame {
         return checksumHolds(ByteBuffer.wrap(array).getInt(at + CRC), crc, salt, position);
     }
 
-    /** @param crc of all that follows the checksum */
+    /**
+     * Returns whether the stored checksum is valid.
+     *
+     * @param crc the CRC of everything in the frame after the checksum field
+     */
     static boolean checksumHolds(int checksum, CRC32C crc, long salt, long position) {
         return checksum == ((int) crc.getValue() ^ mask(salt, position));
     }
 
     /**
-     * Ties a checksum to one place in one segment: a frame that a producer copied into a message, or that the disk
-     * wrote to the wrong place, is no frame. (The finalizer of SplitMix64.)
+     * Binds a checksum to one position in one segment. This invalidates a frame that a producer copied into a message
+     * or that the disk wrote to the wrong place. The mixing function is the SplitMix64 finalizer.
      */
     private static int mask(long salt, long position) {
         long z = salt + position * 0x9E37_79B9_7F4A_7C15L;

@@ -13,8 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Payloads of entries that follow each other, where they lie: found to be good, but not kept in memory. To be sent once. Who sends it
- * {@linkplain #open opens} it before and closes it afterwards: the segment can be read so long, even if it is deleted.
+ * The file ranges that hold the payloads of consecutive entries, for zero-copy sending. The payloads have been verified
+ * but are not kept in memory. A slice can be sent once. The sender {@linkplain #open opens} it first and closes it
+ * afterwards. While it is open, the segment stays readable even if it is deleted.
  */
 public final class FileSlice implements FrameTail, Closeable {
     private static final Logger LOG = LoggerFactory.getLogger(FileSlice.class);
@@ -27,7 +28,7 @@ public final class FileSlice implements FrameTail, Closeable {
     private final int sizeBytes;
     private final long baseOffset;
     private final long nextOffset;
-    /** Its file cannot be opened, whoever tries. */
+    /** Set when opening the file has failed. Shared with all duplicates of this slice. */
     private final AtomicBoolean lost;
 
     private final AtomicReference<ReadHandles.@Nullable Handle> opened = new AtomicReference<>();
@@ -36,8 +37,10 @@ public final class FileSlice implements FrameTail, Closeable {
     private int sentOfIt;
 
     /**
-     * @param baseOffset of the first record
-     * @param nextOffset after the last record
+     * Creates a slice.
+     *
+     * @param baseOffset the offset of the first record
+     * @param nextOffset the offset after the last record
      */
     FileSlice(LogReader log, Segment segment, List<Range> ranges, long baseOffset, long nextOffset) {
         this(log, segment, ranges, baseOffset, nextOffset, new AtomicBoolean());
@@ -54,22 +57,22 @@ public final class FileSlice implements FrameTail, Closeable {
         this.nextOffset = nextOffset;
     }
 
-    /** The same, to be sent once more. */
+    /** Returns a new slice of the same ranges, so that they can be sent again. */
     public FileSlice again() {
         return new FileSlice(log, segment, ranges, baseOffset, nextOffset, lost);
     }
 
-    /** As far as is known, without looking. */
+    /** Returns false if opening is already known to fail. Performs no I/O. */
     public boolean canBeOpened() {
         return !lost.get() && log.has(segment);
     }
 
-    /** Returns whether it is still in the log. */
+    /** Opens the segment file. Returns false if the segment has left the log or cannot be opened. */
     public boolean open() {
         try {
             opened.set(log.open(segment));
         } catch (IOException e) {
-            LOG.debug("a segment that was just read cannot be opened", e);
+            LOG.debug("Failed to reopen a segment for sending", e);
             lost.set(true);
         }
         return opened.get() != null;
@@ -100,7 +103,7 @@ public final class FileSlice implements FrameTail, Closeable {
             int sent = handle.file().transferTo(position, range.bytes() - sentOfIt, socket);
             if (sent == 0) {
                 if (position >= handle.file().size()) {
-                    throw new IOException("a segment has become shorter");
+                    throw new IOException("segment file was truncated while it was being sent");
                 }
                 return false;
             }
@@ -113,7 +116,7 @@ public final class FileSlice implements FrameTail, Closeable {
         return true;
     }
 
-    /** For any thread, any number of times. */
+    /** Releases the file. Thread-safe and idempotent. */
     @Override
     public void close() {
         ReadHandles.Handle handle = opened.getAndSet(null);
@@ -121,7 +124,7 @@ public final class FileSlice implements FrameTail, Closeable {
             try {
                 log.release(handle);
             } catch (IOException e) {
-                LOG.warn("cannot close a file that was read", e);
+                LOG.warn("Failed to close a segment file after reading", e);
             }
         }
     }

@@ -9,7 +9,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A directory of the file system. */
+/** A {@code Storage} backed by a file system directory. */
 public final class FileStorage implements Storage {
     private final Path directory;
 
@@ -17,7 +17,7 @@ public final class FileStorage implements Storage {
         this.directory = directory;
     }
 
-    /** Creates the directory if there is none, durably. */
+    /** Opens the directory, creating it durably if it does not exist. */
     public static FileStorage in(Path directory) throws IOException {
         Path absolute = directory.toAbsolutePath();
         Path existing = absolute;
@@ -25,14 +25,14 @@ public final class FileStorage implements Storage {
             existing = existing.getParent();
         }
         Files.createDirectories(absolute);
-        // Each new directory is an entry of its parent, and lost with it unless that is synced.
+        // A new directory is an entry in its parent, and can be lost in a crash unless the parent is synced.
         for (Path made = absolute; !made.equals(existing) && made.getParent() != null; made = made.getParent()) {
             sync(made.getParent());
         }
         return new FileStorage(absolute);
     }
 
-    /** Renames a directory of files, durably; one that has that name already is deleted. */
+    /** Durably renames a flat directory, deleting any existing directory with the target name. */
     public static void move(Path from, Path to) throws IOException {
         delete(to);
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
@@ -42,7 +42,10 @@ public final class FileStorage implements Storage {
         }
     }
 
-    /** A directory of files, if it is there: one by one, so that a crash leaves some. Needs no room on the disk. */
+    /**
+     * Deletes a flat directory if it exists. Files are deleted one by one, so a crash can leave some behind. Requires
+     * no free disk space.
+     */
     public static void delete(Path directory) throws IOException {
         if (Files.isDirectory(directory)) {
             try (Stream<Path> files = Files.list(directory)) {

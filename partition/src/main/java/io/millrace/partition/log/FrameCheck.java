@@ -5,11 +5,11 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
- * Finds out whether the frames of a segment are good, one after another, and keeps nothing of them: where a {@link FrameReader} needs an
- * array for each payload, this one has a single buffer for all.
+ * Verifies consecutive frames of a segment without retaining them. Unlike {@link FrameReader}, which allocates arrays
+ * for the payloads, it reuses a single buffer.
  */
 final class FrameCheck {
-    /** So much is read at once, to be still in the processor's cache when it is summed up. */
+    /** The read size. It is small enough that the data is still in the CPU cache when it is checksummed. */
     private static final int CHUNK_BYTES = 256 << 10;
 
     private final StorageFile file;
@@ -28,10 +28,10 @@ final class FrameCheck {
     private byte type;
 
     /**
-     * From {@code position} on, where the frame of entry {@code index} is expected.
+     * Creates a verifier that starts at {@code position}, where the frame of entry {@code index} is expected.
      *
-     * @param limit nothing at or after this position is looked at
-     * @param buffer direct, of {@link #CHUNK_BYTES} at least; this object's until it is done
+     * @param limit the exclusive end position
+     * @param buffer a direct buffer of at least {@link #CHUNK_BYTES}, used exclusively by this verifier
      */
     FrameCheck(StorageFile file, SegmentHeader header, long position, long index, long limit, ByteBuffer buffer) {
         this.file = file;
@@ -42,7 +42,10 @@ final class FrameCheck {
         this.window = buffer;
     }
 
-    /** Whether something that may be the expected frame begins here. Its fields are to be had then. */
+    /**
+     * Reads the frame header and returns whether it plausibly belongs to the expected frame. If so, its fields are
+     * available.
+     */
     boolean header() throws IOException {
         if (!load(position, EntryFrame.HEADER_BYTES, EntryFrame.HEADER_BYTES)) {
             return false;
@@ -57,13 +60,13 @@ final class FrameCheck {
                 && payloadBytes <= limit - payloadPosition();
     }
 
-    /** Whether the whole frame is there and its checksum holds. */
+    /** Returns whether the frame is complete and its checksum is valid. */
     boolean body() throws IOException {
         CRC32C crc = new CRC32C();
         long end = payloadPosition() + payloadBytes;
         long at = position + EntryFrame.LENGTH;
         while (at < end) {
-            // With the next frame's header, which is looked at next.
+            // Also read the next frame's header, which is needed next.
             if (!load(at, 1, end + EntryFrame.HEADER_BYTES - at)) {
                 return false;
             }

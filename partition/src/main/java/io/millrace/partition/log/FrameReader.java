@@ -7,8 +7,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * Goes through the frames of a segment one after another. For each: {@link #header()}, then, unless it is skipped
- * unread, {@link #body()}, then {@link #advance()}. Payloads are windows on the arrays read, which are never reused.
+ * A sequential reader of the frames in a segment. For each frame, call {@link #header()}, then {@link #body()} unless
+ * the frame is skipped, then {@link #advance()}. Payloads are views of the read buffers, which are never reused.
  */
 final class FrameReader {
     private final StorageFile file;
@@ -28,10 +28,10 @@ final class FrameReader {
     private String problem = "";
 
     /**
-     * A reader of the frames from {@code position}, where the one of entry {@code index} is expected.
+     * Creates a reader that starts at {@code position}, where the frame of entry {@code index} is expected.
      *
-     * @param limit nothing at or after this position is looked at
-     * @param chunkBytes how much is read at once
+     * @param limit the exclusive end position
+     * @param chunkBytes the read size
      */
     FrameReader(StorageFile file, SegmentHeader header, long position, long index, long limit, int chunkBytes) {
         this.file = file;
@@ -46,10 +46,13 @@ final class FrameReader {
         return position >= limit;
     }
 
-    /** Whether something that may be the expected frame, or a mark, begins here. Its fields are to be had then. */
+    /**
+     * Reads the frame header and returns whether it plausibly belongs to the expected frame or a flush marker. If so,
+     * its fields are available.
+     */
     boolean header() throws IOException {
         if (!load(EntryFrame.HEADER_BYTES)) {
-            return bad("the file ends within the header of a frame");
+            return bad("a truncated frame header");
         }
         payloadBytes = view.getInt(at + EntryFrame.LENGTH);
         long foundIndex = view.getLong(at + EntryFrame.INDEX);
@@ -58,21 +61,21 @@ final class FrameReader {
             return bad("a frame with index " + foundIndex);
         }
         if (type < EntryFrame.MARK || type > EntryType.codeMax()) {
-            return bad("a frame of the unknown type " + type);
+            return bad("a frame of unknown type " + type);
         }
         if (payloadBytes < 0 || payloadBytes > limit - position - EntryFrame.HEADER_BYTES) {
-            return bad("a frame of length " + payloadBytes + " which does not fit into the file");
+            return bad("a frame of length " + payloadBytes + " that does not fit into the file");
         }
         return true;
     }
 
-    /** Whether the whole frame is there and its checksum holds. */
+    /** Reads the payload and returns whether the frame is complete and its checksum is valid. */
     boolean body() throws IOException {
         if (!load(EntryFrame.HEADER_BYTES + payloadBytes)) {
-            return bad("the file ends within a frame");
+            return bad("a truncated frame");
         }
         if (!EntryFrame.checksumHolds(window, at, payloadBytes, salt, position)) {
-            return bad("the checksum of the frame does not hold");
+            return bad("a frame with an invalid checksum");
         }
         return true;
     }
@@ -137,17 +140,17 @@ final class FrameReader {
         return EntryFrame.HEADER_BYTES + payloadBytes;
     }
 
-    /** Only after {@link #body()}. */
+    /** Returns the payload. Valid only after {@link #body()}. */
     Payload payload() {
         return Payload.wrap(window, at + EntryFrame.HEADER_BYTES, payloadBytes);
     }
 
-    /** Only after {@link #body()}, and not of a mark. */
+    /** Returns the entry. Valid only after {@link #body()}, and not for a flush marker. */
     Entry entry() {
         return new Entry(index, term(), EntryType.ofCode(view.get(at + EntryFrame.TYPE)), payload());
     }
 
-    /** The latest timestamp of the entry; only after {@link #body()}. */
+    /** Returns the largest timestamp in the entry. Valid only after {@link #body()}. */
     long maxTimestamp(OffsetReader offsets) {
         return view.get(at + EntryFrame.TYPE) == EntryType.DATA.code()
                 ? offsets.maxTimestamp(payload())

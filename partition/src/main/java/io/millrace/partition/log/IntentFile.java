@@ -7,15 +7,19 @@ import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * A note on work of several steps, durable before the first step and removed after the last one, so that a crash in
- * between is followed by doing it all once more. A note that is not whole was not yet acted upon.
+ * A file that records the intent to perform a multi-step operation. It is made durable before the first step and
+ * removed after the last, so that recovery can repeat an interrupted operation. An incomplete intent file means that
+ * the operation has not started.
  */
 final class IntentFile {
     private static final int MAGIC = 0x4D4C_494E; // MLIN
 
     private IntentFile() {}
 
-    /** Not for doing work once more: the old note must hold until then, so it is not replaced. */
+    /**
+     * Writes the intent durably. Must not be used when repeating an operation, because the existing file has to stay in
+     * place until the operation completes.
+     */
     static void write(Storage storage, String name, long... values) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(sizeOf(values.length));
         bytes.putInt(MAGIC);
@@ -31,7 +35,10 @@ final class IntentFile {
         storage.syncDirectory();
     }
 
-    /** Durable when this returns: what can be read may not be, if its writer has died, or failed, before it was forced. */
+    /**
+     * Reads the intent and makes it durable. A readable file may not be durable yet if its writer crashed or failed
+     * before the fsync.
+     */
     static Optional<long[]> read(Storage storage, String name, int values) throws IOException {
         ByteBuffer bytes = ByteBuffer.allocate(sizeOf(values));
         try (StorageFile file = storage.open(name)) {

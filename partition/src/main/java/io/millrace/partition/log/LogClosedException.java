@@ -2,7 +2,7 @@ package io.millrace.partition.log;
 
 import org.jspecify.annotations.Nullable;
 
-/** The log is closed: whoever closed it says why. */
+/** Thrown when the log is closed. The component that closed the log reports the reason. */
 public final class LogClosedException extends EntriesUnavailableException {
     private static final long serialVersionUID = 1;
 
@@ -10,7 +10,7 @@ public final class LogClosedException extends EntriesUnavailableException {
         super(message);
     }
 
-    /** Whether that is why a read failed. */
+    /** Returns whether the failure or one of its causes is a {@code LogClosedException}. */
     public static boolean isIn(@Nullable Throwable failure) {
         for (Throwable each = failure; each != null; each = each.getCause()) {
             if (each instanceof LogClosedException) {

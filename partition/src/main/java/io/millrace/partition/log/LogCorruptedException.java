@@ -3,8 +3,9 @@ package io.millrace.partition.log;
 import java.io.IOException;
 
 /**
- * Something that had been durable is damaged: what this replica acknowledged there is gone. A log that cannot be opened for
- * that is of no use; one that was opened goes on with the rest until its group can do without it (decision 011).
+ * Thrown when data that was durable is corrupt, so this replica has lost entries that it acknowledged. If this prevents
+ * opening, the log is unusable. A log that is already open keeps serving its other entries until the group can rebuild
+ * the replica (decision 011).
  */
 public final class LogCorruptedException extends IOException {
     private static final long serialVersionUID = 1;
@@ -14,8 +15,7 @@ public final class LogCorruptedException extends IOException {
     private final long index;
 
     LogCorruptedException(Storage storage, String file, long position, long index, String damage) {
-        super("The log in " + storage + " is damaged: " + file + " at byte " + position + ", entry " + index + ": "
-                + damage + ". This was durable before, so it is not what a crash leaves behind; look at the disk.");
+        super("The log in " + storage + " is damaged: " + file + " at byte " + position + ", entry " + index + ": " + damage + ". This data had been flushed, so a crash cannot be the cause; check the disk.");
         this.file = file;
         this.position = position;
         this.index = index;
@@ -25,12 +25,12 @@ public final class LogCorruptedException extends IOException {
         return file;
     }
 
-    /** Where in the file, in bytes. */
+    /** Returns the byte position in the file. */
     public long position() {
         return position;
     }
 
-    /** The entry that is expected there. */
+    /** Returns the index of the entry expected at that position. */
     public long index() {
         return index;
     }

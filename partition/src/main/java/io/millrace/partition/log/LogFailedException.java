@@ -3,13 +3,13 @@ package io.millrace.partition.log;
 import java.io.IOException;
 
 /**
- * An earlier write or force of this log failed. What is on disk is unknown from then on, and asking the operating
- * system again proves nothing (it reports a lost page once, to whoever asks first): the log has to be opened anew.
+ * Thrown when an earlier write or fsync of this log has failed. The state on disk is unknown from then on, and retrying
+ * proves nothing, because the operating system reports a lost page only once. The log must be reopened.
  */
 public final class LogFailedException extends IOException {
     private static final long serialVersionUID = 1;
 
     LogFailedException(Storage storage, Throwable cause) {
-        super("The log in " + storage + " failed earlier and takes no more writes until it is opened anew", cause);
+        super("The log in " + storage + " failed earlier and rejects writes until it is reopened", cause);
     }
 }

@@ -14,14 +14,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The reading half of a {@link SegmentedLog}. Each call works on one {@link LogView} and looks, when it is done, at
- * whether that view still holds; so it needs no lock.
+ * The read path of a {@link SegmentedLog}. It needs no lock: each call works on one {@link LogView} and checks
+ * afterwards that the view is still valid.
  */
 final class LogReader {
     private static final int ATTEMPTS_MAX = 3;
     private static final int READ_AHEAD_BYTES_MAX = 1 << 20;
 
-    /** On average: to have the kernel pass on less than this costs more than reading it. */
+    /** The minimum average payload size for zero-copy sending. Below it, sendfile costs more than a normal read. */
     private static final int SLICED_BYTES_MIN = 16 << 10;
 
     private final Storage storage;
@@ -63,7 +63,7 @@ final class LogReader {
                                 collect(view.segments().get(number), file, sparse, first, until, left, found));
                 long reached = from + found.size();
                 if (reached <= until) {
-                    break; // the budget is used up
+                    break; // the byte budget is exhausted
                 }
                 next = reached;
             }
@@ -71,7 +71,7 @@ final class LogReader {
         });
     }
 
-    /** Adds the entries of one segment within the budget, of which what is left is returned. */
+    /** Adds entries from one segment within the byte budget, and returns the remaining budget. */
     private long collect(
             Segment segment, StorageFile file, SparseIndex sparse, long from, long to, long budget, List<Entry> found)
             throws IOException {
@@ -97,7 +97,7 @@ final class LogReader {
                 return view.nextOffset();
             }
             if (index > view.last().index()) {
-                throw new IllegalArgumentException("no entry " + index + " in a log that ends with " + view.last());
+                throw new IllegalArgumentException("entry " + index + " is beyond the end of the log at " + view.last());
             }
             Segment following = view.segments().get(view.segmentOf(index + 1));
             if (following.firstIndex() == index + 1) {
@@ -115,11 +115,11 @@ final class LogReader {
         return consistently(current.get().firstIndex(), view -> {
             if (offset >= view.nextOffset()) {
                 throw new IllegalArgumentException(
-                        "no offset " + offset + " in a log whose next offset is " + view.nextOffset());
+                        "offset " + offset + " is not in the log, whose next offset is " + view.nextOffset());
             }
             if (offset < view.logStartOffset()) {
                 throw new EntriesUnavailableException(
-                        "Offset " + offset + " was trimmed; the log starts at " + view.logStartOffset());
+                        "Offset " + offset + " has been deleted; the log starts at " + view.logStartOffset());
             }
             int number = view.segmentOfOffset(offset);
             Segment segment = view.segments().get(number);
@@ -133,15 +133,16 @@ final class LogReader {
                     }
                     frames.advance();
                 }
-                throw damaged(segment, frames, "no entry holds offset " + offset);
+                throw damaged(segment, frames, "no entry contains offset " + offset);
             });
         });
     }
 
     /**
-     * What lies in one segment from the entry with this offset on, up to one that is too much, or as long as entries are large.
+     * Returns a slice of one segment, starting at the entry that contains the offset. It ends before an entry that
+     * would exceed {@code maxBytes} or make the average payload too small.
      *
-     * @return nothing also if something is wrong: reading it tells what
+     * @return empty if there is no such slice or the first frame is invalid; a normal read then reports the error
      */
     Optional<FileSlice> slice(long offset, long toInclusive, int maxBytes) throws IOException {
         return consistently(current.get().firstIndex(), view -> {
@@ -159,7 +160,10 @@ final class LogReader {
         return current.get().segments().contains(segment);
     }
 
-    /** Null if it is not in the log any more: its name may be another's then. */
+    /**
+     * Opens the segment's file. Returns null if the segment has left the log, because its file name may have been
+     * reused.
+     */
     ReadHandles.@Nullable Handle open(Segment segment) throws IOException {
         if (!has(segment)) {
             return null;
@@ -241,12 +245,15 @@ final class LogReader {
         });
     }
 
-    /** What readers have open is of the past; reads under way may finish. */
+    /** Closes the cached read handles. Reads in progress can finish first. */
     void forgetFiles() throws IOException {
         handles.retireAll();
     }
 
-    /** The sparse index of a segment: from memory, from its file, or, if that is no good, from the frames. */
+    /**
+     * Returns the sparse index of a segment. It is taken from memory or from the index file, or else rebuilt from the
+     * frames.
+     */
     SparseIndex sparseOf(Segment segment, StorageFile file) throws IOException {
         SparseIndex sparse = segment.sparseIfInMemory();
         if (sparse != null) {
@@ -273,12 +280,13 @@ final class LogReader {
         return index.sparse();
     }
 
-    /** A reader that stands at an entry, whose frame and those passed on the way are not verified yet. */
+    /** Returns a reader positioned at the given entry. Neither its frame nor the skipped frames have been verified. */
     FrameReader framesFor(Segment segment, StorageFile file, SparseIndex sparse, long index, int chunkBytes)
             throws IOException {
         FrameReader frames = framesAt(segment, file, sparse, sparse.floorOfIndex(index), chunkBytes);
         while (frames.index() < index) {
-            // Only lengths are used on the way: the checksum of the entry we want covers its index and position.
+            // Skipping uses only the lengths. That is safe because the checksum of the target entry covers its index
+            // and position.
             require(segment, frames, frames.header());
             frames.advance();
         }
@@ -291,7 +299,7 @@ final class LogReader {
         return new FrameReader(file, segment.header(), from.position(), from.index(), segment.end(), chunkBytes);
     }
 
-    /** The place of the first frame if the number is -1. */
+    /** Returns the slot, or the start of the segment if the slot number is -1. */
     private static SparseIndex.Slot slotOrStart(Segment segment, SparseIndex sparse, int slotNumber) {
         return slotNumber < 0
                 ? new SparseIndex.Slot(
@@ -323,14 +331,14 @@ final class LogReader {
                 handles.retireAll();
                 throw interrupted;
             } catch (ClosedChannelException closedByAnother) {
-                // Another reader was interrupted, or a truncation retired the file: it can be had again.
+                // Another reader was interrupted, or a truncation retired the file. Reopen it and retry.
                 checkSameHistory(view);
                 handles.retireAll();
                 if (attempt == ATTEMPTS_MAX) {
                     throw closedByAnother;
                 }
             } catch (IOException | RuntimeException e) {
-                // What went wrong may be that the ground moved.
+                // The failure may have been caused by a concurrent truncation.
                 checkSameHistory(view);
                 checkNotTrimmed(firstNeeded, current.get());
                 throw e;
@@ -346,8 +354,7 @@ final class LogReader {
 
     private void checkNotTrimmed(long index, LogView view) throws EntriesUnavailableException {
         if (index < view.firstIndex()) {
-            throw new EntriesUnavailableException("Entry " + index + " is not in the log in " + storage
-                    + " any more; it starts with " + view.firstIndex());
+            throw new EntriesUnavailableException("Entry " + index + " is no longer in the log in " + storage + "; the first entry is " + view.firstIndex());
         }
     }
 

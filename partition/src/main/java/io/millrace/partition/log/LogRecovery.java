@@ -14,8 +14,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes a log out of what a crash, or an orderly end, left in a directory. What was never forced may be cut; anything
- * else that is not as it should be is damage. Every step leaves a state that this class can start from again.
+ * Recovery of a log from its directory after a crash or a clean shutdown. Data that was never flushed may be truncated,
+ * and any other inconsistency is reported as corruption. Recovery can itself be interrupted at any step and restarted.
  */
 final class LogRecovery {
     private final Storage storage;
@@ -33,14 +33,15 @@ final class LogRecovery {
     }
 
     /**
-     * A log, all of whose entries are durable.
+     * A recovered log, in which all entries are durable.
      *
-     * @param indexedEnd up to where an index file describes the newest segment; 0 if there is none
+     * @param indexedEnd the position up to which an index file covers the active segment, or 0 if it has none
      */
     record Recovered(List<Segment> segments, SegmentWriter writer, long indexedEnd) {}
 
     Recovered recover() throws IOException {
-        // A process that was killed leaves creations and deletions that everybody sees and a later crash takes back.
+        // A killed process can leave file creations and deletions that are visible but not durable. A later crash would
+        // undo them.
         storage.syncDirectory();
         Optional<LogReset> interrupted = LogReset.interrupted(storage);
         if (interrupted.isPresent()) {
@@ -70,7 +71,7 @@ final class LogRecovery {
         return new Recovered(List.copyOf(segments), newest, newestIndexedEnd);
     }
 
-    /** Drops everything and begins at another position, as was durably decided. */
+    /** Completes a reset whose intent is durable: deletes all segments and starts the log at the new position. */
     Recovered finish(LogReset reset) throws IOException {
         if (reset.start().index() > 0 && !hasSnapshotAt(new SegmentHeader(reset.start(), reset.nextOffset(), 0))) {
             throw noSnapshotAt(reset.start());
@@ -82,7 +83,10 @@ final class LogRecovery {
         return new Recovered(List.of(first.segment()), first, 0);
     }
 
-    /** A new segment, durable before it gets its first frame: so a segment without a good header has no frames. */
+    /**
+     * Creates a segment and makes it durable before it receives frames. A segment without a valid header therefore
+     * never had frames.
+     */
     SegmentWriter createSegment(LogPosition previous, long baseOffset) throws IOException {
         SegmentHeader header = new SegmentHeader(previous, baseOffset, salts.getAsLong());
         StorageFile file = storage.create(header.fileName());
@@ -98,8 +102,9 @@ final class LogRecovery {
     }
 
     /**
-     * A log starts at the latest snapshot that stands for its segments up to some boundary; what is before that is a trim that
-     * was interrupted, and any other snapshot an older one, or that of a reset that was not begun.
+     * Deletes the segments that a snapshot covers and returns the rest. The log starts at the latest snapshot that
+     * matches a segment boundary, and earlier segments are left over from an interrupted prefix truncation. Any other
+     * snapshot is older or belongs to a reset that never started, and is deleted.
      */
     private List<SegmentHeader> withoutWhatIsTrimmed(List<SegmentHeader> headers) throws IOException {
         int start = SnapshotFile.names(storage).isEmpty() ? 0 : headers.size() - 1;
@@ -107,7 +112,7 @@ final class LogRecovery {
             start--;
         }
         if (start > 0) {
-            // Readable is not durable: its writer may have died, or failed, before it was forced.
+            // A readable snapshot may not be durable, because its writer may have crashed or failed before the fsync.
             SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));
         }
         for (SegmentHeader trimmed : headers.subList(0, Math.max(0, start))) {
@@ -129,7 +134,7 @@ final class LogRecovery {
                 SnapshotFile.nameOf(start),
                 0,
                 start.index(),
-                "what stands for all entries before is not there as it was");
+                "the snapshot at the start of the log is missing or corrupt");
     }
 
     private boolean hasSnapshotAt(SegmentHeader header) throws IOException {
@@ -141,7 +146,7 @@ final class LogRecovery {
             Snapshot found = SnapshotCodec.decode(SnapshotFile.read(storage, name));
             return found.position().equals(header.previous()) && found.nextOffset() == header.baseOffset();
         } catch (LogCorruptedException torn) {
-            return false; // one that is not whole was not acted upon
+            return false; // an incomplete snapshot was never used
         }
     }
 
@@ -160,15 +165,15 @@ final class LogRecovery {
             SegmentHeader header = readHeader(name);
             long firstIndex = firstIndexIn(name);
             if (header != null && header.firstIndex() != firstIndex) {
-                throw damaged(name, 0, firstIndex, "its header says that it begins with entry " + header.firstIndex());
+                throw damaged(name, 0, firstIndex, "the segment header has first index " + header.firstIndex() + ", which does not match the file name");
             }
             if (header != null) {
                 headers.add(header);
             } else if (newest && (i > 0 || firstIndex == 1) && nothingBehindHeader(name)) {
-                storage.delete(name); // a crash while it was created: it never had a frame
+                storage.delete(name); // crashed while creating the segment, so it never had a frame
                 storage.syncDirectory();
             } else {
-                throw damaged(name, 0, firstIndex, "its header is not readable");
+                throw damaged(name, 0, firstIndex, "the segment header is invalid");
             }
         }
         return headers;
@@ -187,7 +192,7 @@ final class LogRecovery {
         try {
             return Long.parseLong(name.substring(0, name.indexOf('.')));
         } catch (NumberFormatException tooLarge) {
-            throw damaged(name, 0, Long.MAX_VALUE, "no entry has such an index");
+            throw damaged(name, 0, Long.MAX_VALUE, "the index in the file name is out of range");
         }
     }
 
@@ -218,7 +223,7 @@ final class LogRecovery {
         }
     }
 
-    /** A segment that has a successor was forced before that was created: nothing in it may be missing. */
+    /** Recovers a sealed segment. It was flushed before its successor was created, so it must be complete. */
     private Segment recoverSealed(SegmentHeader header, SegmentHeader next) throws IOException {
         Segment segment = new Segment(header);
         try (StorageFile file = storage.open(header.fileName())) {
@@ -239,8 +244,7 @@ final class LogRecovery {
                             header.fileName(),
                             segment.end(),
                             segment.last().index() + 1,
-                            "its frames end with " + segment.last() + ", but the next segment follows "
-                                    + next.previous() + (scan.problem().isEmpty() ? "" : "; found " + scan.problem()));
+                            "the segment ends at " + segment.last() + ", but the next segment starts after " + next.previous() + (scan.problem().isEmpty() ? "" : "; found " + scan.problem()));
                 }
                 segment.toIndex(sparse).write(storage, header.firstIndex());
             }
@@ -269,7 +273,7 @@ final class LogRecovery {
                         header.fileName(),
                         size,
                         index.last().index(),
-                        "the file ends here, but its index was written when it was " + index.end() + " bytes long");
+                        "the file ends here, but its index covers " + index.end() + " bytes");
             }
             segment.restore(index);
             newestIndexedEnd = index.end();
@@ -279,13 +283,14 @@ final class LogRecovery {
         SegmentScan scan = SegmentScan.run(file, segment, sparse, truncatedFrom, size, settings, offsets);
         long expected = segment.last().index() + 1;
         if (scan.provenDurable() >= expected) {
-            throw damaged(header.fileName(), segment.end(), expected, "the log ends before what it says is durable");
+            throw damaged(header.fileName(), segment.end(), expected, "the log ends before its recorded durable index");
         }
         boolean cut = expected == truncatedFrom || !isZeroBehind(scan, header, segment, expected);
         SegmentWriter writer = new SegmentWriter(file, segment, size);
         boolean changed = false;
         if (cut) {
-            // Physically: a good frame behind the cut would follow some later frame as if it belonged there.
+            // Truncate the file itself. Otherwise a stale but valid frame could later appear to follow a newly written
+            // one.
             writer.cutAtEnd();
             changed = true;
         }
@@ -307,7 +312,10 @@ final class LogRecovery {
         return writer;
     }
 
-    /** Whether nothing lies behind the last good frame, where, if there is something, a frame is expected and torn. */
+    /**
+     * Returns whether only zeros follow the last valid frame. Other data is a torn write, unless it proves that the
+     * missing entry was durable.
+     */
     private boolean isZeroBehind(SegmentScan scan, SegmentHeader header, Segment segment, long expected)
             throws IOException {
         SegmentScan.Tail tail = scan.examineTail();
@@ -316,8 +324,7 @@ final class LogRecovery {
                     header.fileName(),
                     segment.end(),
                     expected,
-                    "found " + scan.problem() + ", while the frame at byte "
-                            + tail.proofPosition().getAsLong() + " says that this entry was durable");
+                    "found " + scan.problem() + ", but the frame at byte " + tail.proofPosition().getAsLong() + " shows that this entry was durable");
         }
         return tail.isZero();
     }
@@ -336,9 +343,9 @@ final class LogRecovery {
     }
 
     /**
-     * Writes what is there once more. After a failed fsync the page cache may hold bytes that the disk does not, and
-     * that no later fsync writes, because the kernel took note of the failure and calls the pages clean. Bytes that
-     * nothing proves durable are therefore made dirty before they are forced.
+     * Rewrites a range with its current contents. After a failed fsync, the kernel marks the affected pages clean, so
+     * the page cache may hold data that is not on disk and that no later fsync writes. Data that is not proven durable
+     * must therefore be made dirty before it is flushed.
      */
     private static void rewrite(StorageFile file, long from, long until) throws IOException {
         ByteBuffer piece = BufferPool.SHARED.borrow();
@@ -347,7 +354,7 @@ final class LogRecovery {
                 piece.clear().limit((int) Math.min(piece.capacity(), until - at));
                 int read = file.read(piece, at);
                 if (read == 0) {
-                    throw new IOException("the file became shorter while it was recovered");
+                    throw new IOException("the file was truncated during recovery");
                 }
                 file.write(piece.flip(), at);
                 at += read;

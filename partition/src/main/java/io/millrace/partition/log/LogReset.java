@@ -4,11 +4,11 @@ import io.millrace.partition.raft.LogPosition;
 import java.io.IOException;
 import java.util.Optional;
 
-/** The intention to drop all entries and begin anew at a position. */
+/** The intent to delete all entries and restart the log at a given position. */
 record LogReset(LogPosition start, long nextOffset) {
     private static final String FILE = "reset.intent";
 
-    /** Nothing shall be left. */
+    /** The intent to delete the log entirely. */
     static final LogReset DELETION = new LogReset(LogPosition.ZERO, 0);
 
     boolean isDeletion() {
@@ -24,7 +24,7 @@ record LogReset(LogPosition start, long nextOffset) {
         IntentFile.write(storage, FILE, start.index(), start.term(), nextOffset);
     }
 
-    /** Removes the segments, also those that an interrupted attempt left. */
+    /** Removes all segments and indexes, including those left by an interrupted attempt. */
     static void removeFiles(Storage storage) throws IOException {
         for (String name : storage.list()) {
             if (SegmentHeader.isFileName(name) || SegmentIndex.isFileName(name)) {
@@ -34,7 +34,7 @@ record LogReset(LogPosition start, long nextOffset) {
         storage.syncDirectory();
     }
 
-    /** After the new segment, if there is to be one, is durable. */
+    /** Removes the intent file. Call this after the new segment, if any, is durable. */
     static void end(Storage storage) throws IOException {
         IntentFile.remove(storage, FILE);
     }

@@ -3,13 +3,12 @@ package io.millrace.partition.log;
 import io.millrace.protocol.FlushPolicy;
 
 /**
- * How a log lies on disk. All of it may change between two openings of the same log.
+ * The storage settings of a log. All of them may change when the log is reopened.
  *
- * @param segmentBytes a segment that would grow past this is closed and the next one begun; a single entry larger than
- *     this has a segment of its own
- * @param indexIntervalBytes the sparse index knows about one entry in every so many bytes
- * @param preallocateBytesMax how far, at most, zeros are written ahead of the entries; 0 for not at all
- * @param flush when what is written is to be forced; up to whoever writes
+ * @param segmentBytes the size at which a segment is rolled; a larger entry gets its own segment
+ * @param indexIntervalBytes the number of bytes between two entries of the sparse index
+ * @param preallocateBytesMax the maximum number of zeros written ahead of the entries; 0 disables preallocation
+ * @param flush the flush policy, which the writer of the log is responsible for applying
  */
 public record LogSettings(long segmentBytes, int indexIntervalBytes, int preallocateBytesMax, FlushPolicy flush) {
     public static final LogSettings DEFAULT = new LogSettings(64L << 20, 64 << 10, 1 << 20);
@@ -20,8 +19,7 @@ public record LogSettings(long segmentBytes, int indexIntervalBytes, int preallo
 
     public LogSettings {
         if (segmentBytes < 1 || indexIntervalBytes < 1 || preallocateBytesMax < 0) {
-            throw new IllegalArgumentException("segment-bytes and index-interval-bytes start at 1, preallocation at 0: "
-                    + segmentBytes + ", " + indexIntervalBytes + ", " + preallocateBytesMax);
+            throw new IllegalArgumentException("segment-bytes and index-interval-bytes must be positive and preallocation must not be negative, " + "but they are " + segmentBytes + ", " + indexIntervalBytes + " and " + preallocateBytesMax);
         }
     }
 

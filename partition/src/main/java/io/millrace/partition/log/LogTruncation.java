@@ -4,9 +4,9 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * The intention to take away entries that were durable, from an index on. Without it a crash in the middle could look
- * like damage: a file system zeroes the end of a block that it cuts, and may have written that but not yet the new size,
- * so that zeros are followed by old frames which say that there was a durable entry here.
+ * The intent to truncate durable entries from a given index on. Without it, a crash during truncation could look like
+ * corruption. A file system zeroes the rest of a truncated block and may persist those zeros before the new file size.
+ * The zeros are then followed by old frames that claim a durable entry at that position.
  */
 record LogTruncation(long index) {
     private static final String FILE = "truncate.intent";
@@ -20,8 +20,8 @@ record LogTruncation(long index) {
     }
 
     /**
-     * Removes the segments that begin after the entry, and the index of the one that
-     * has it: an index that describes more than there is must not come back after new frames were written.
+     * Removes the segments that start after the truncation index, and the index file of the segment that contains it.
+     * That index file covers truncated frames and must not reappear after new frames are written.
      */
     void removeFiles(Storage storage) throws IOException {
         String shortened = "";
@@ -42,7 +42,7 @@ record LogTruncation(long index) {
         storage.syncDirectory();
     }
 
-    /** After the segment that has the entry was cut durably. */
+    /** Removes the intent file. Call this after the segment has been truncated and flushed. */
     static void end(Storage storage) throws IOException {
         IntentFile.remove(storage, FILE);
     }

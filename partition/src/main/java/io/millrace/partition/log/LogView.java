@@ -4,13 +4,13 @@ import io.millrace.partition.raft.LogPosition;
 import java.util.List;
 
 /**
- * What readers may see; replaced as a whole by the writer.
+ * An immutable view of the log for readers. The writer replaces it atomically.
  *
- * @param segments in order, at least one
- * @param last the last entry that was written
- * @param nextOffset after it
- * @param history changes whenever entries are taken away from the end: a reader that finds another one after reading
- *     than before may have read entries of both
+ * @param segments the segments in order; never empty
+ * @param last the last written entry
+ * @param nextOffset the offset after the last entry
+ * @param history incremented whenever entries are removed from the end; if it changes during a read, the result may mix
+ *     old and new entries
  */
 record LogView(List<Segment> segments, LogPosition last, long nextOffset, long history) {
     LogPosition start() {
@@ -29,7 +29,7 @@ record LogView(List<Segment> segments, LogPosition last, long nextOffset, long h
         return segments.get(segments.size() - 1);
     }
 
-    /** The number of the segment that an entry is or would be in. */
+    /** Returns the list position of the segment that contains, or would contain, the entry. */
     int segmentOf(long index) {
         int low = 0;
         int high = segments.size() - 1;
@@ -44,7 +44,10 @@ record LogView(List<Segment> segments, LogPosition last, long nextOffset, long h
         return low;
     }
 
-    /** The number of the last segment that begins at or before an offset: the one that holds it, if the log does. */
+    /**
+     * Returns the list position of the last segment that starts at or before the offset. If the log contains the
+     * offset, it is in that segment.
+     */
     int segmentOfOffset(long offset) {
         int low = 0;
         int high = segments.size() - 1;
@@ -59,7 +62,7 @@ record LogView(List<Segment> segments, LogPosition last, long nextOffset, long h
         return low;
     }
 
-    /** The last entry of a segment. */
+    /** Returns the index of the last entry of a segment. */
     long lastIndexOf(int number) {
         return number + 1 < segments.size() ? segments.get(number + 1).firstIndex() - 1 : last.index();
     }

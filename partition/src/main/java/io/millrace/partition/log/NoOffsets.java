@@ -2,7 +2,7 @@ package io.millrace.partition.log;
 
 import io.millrace.partition.raft.Payload;
 
-/** For groups, such as the metadata's, whose entries are commands and not records. */
+/** The offset reader for groups whose entries are commands instead of records, such as the metadata group. */
 enum NoOffsets implements OffsetReader {
     INSTANCE;
 

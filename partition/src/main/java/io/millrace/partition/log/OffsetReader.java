@@ -2,39 +2,39 @@ package io.millrace.partition.log;
 
 import io.millrace.partition.raft.Payload;
 
-/** The only way in which the log looks into the payload of a {@code DATA} entry. Implementations keep no state. */
+/** The log's only access to the payload of a {@code DATA} entry. Implementations are stateless. */
 public interface OffsetReader {
-    /** What {@link #maxTimestamp} answers for a payload without one; earlier than every real one. */
+    /** The result of {@link #maxTimestamp} for a payload without timestamps. It is less than every real timestamp. */
     long NO_TIMESTAMP = Long.MIN_VALUE;
 
     /**
-     * The offset that follows the last record of an entry.
+     * Returns the offset after the last record of an entry.
      *
-     * @param before the offset that follows everything before this entry, hence the one it must begin with
-     * @throws IllegalArgumentException if the payload is malformed or begins with another offset
+     * @param before the next offset before this entry, which must be the entry's base offset
+     * @throws IllegalArgumentException if the payload is malformed or has a different base offset
      */
     long nextOffset(Payload data, long before);
 
     /**
-     * The offset of an entry's first record.
+     * Returns the offset of an entry's first record.
      *
      * @throws IllegalArgumentException if the payload is malformed
      */
     long baseOffset(Payload data);
 
     /**
-     * The latest timestamp of the entry's records, in milliseconds, or {@link #NO_TIMESTAMP}.
+     * Returns the largest timestamp of the entry's records in milliseconds, or {@link #NO_TIMESTAMP}.
      *
      * @throws IllegalArgumentException if the payload is malformed
      */
     long maxTimestamp(Payload data);
 
-    /** For payloads that are one or more record batches (format 2), offsets already assigned. */
+    /** Returns a reader for payloads that consist of one or more v2 record batches with assigned offsets. */
     static OffsetReader recordBatches() {
         return RecordBatchOffsets.INSTANCE;
     }
 
-    /** For groups whose entries have no offsets: they stay where they are. */
+    /** Returns a reader for groups whose entries have no offsets. The next offset never advances. */
     static OffsetReader withoutOffsets() {
         return NoOffsets.INSTANCE;
     }

@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A few open files for readers, the longest unused closed first. Apart from the writer's file, because the JDK closes a
- * channel under everybody when one thread is interrupted while it reads. The lock is never held during I/O. Files are
- * known by their {@link Segment} object: the name of a deleted segment may be used again.
+ * A small LRU cache of open segment files for readers. They are separate from the writer's file because the JDK closes
+ * a channel for all threads when one thread is interrupted during a read. The lock is never held during I/O. The key is
+ * the {@link Segment} object, because the name of a deleted segment may be reused.
  */
 final class ReadHandles {
     private static final int OPEN_MAX = 4;
@@ -21,7 +21,7 @@ final class ReadHandles {
         this.storage = storage;
     }
 
-    /** A use of an open file; the file closes when it is retired and the last use ends. */
+    /** A reference-counted open file. It is closed once it is retired and its last reference is released. */
     static final class Handle {
         private final StorageFile file;
         private int uses = 1;
@@ -47,7 +47,8 @@ final class ReadHandles {
         Handle opened = new Handle(storage.open(segment.fileName()));
         List<StorageFile> toClose = new ArrayList<>(1);
         synchronized (handles) {
-            Handle rival = handles.put(segment, opened); // another thread may have been faster: the latest stays
+            // if another thread opened it concurrently, keep the newer handle
+            Handle rival = handles.put(segment, opened);
             if (rival != null) {
                 retire(rival, toClose);
             }
@@ -74,7 +75,7 @@ final class ReadHandles {
         }
     }
 
-    /** Nobody gets these files from here again; they close when their last use ends. */
+    /** Removes all files from the cache. Each is closed when its last reference is released. */
     void retireAll() throws IOException {
         List<StorageFile> toClose = new ArrayList<>();
         synchronized (handles) {

@@ -3,7 +3,7 @@ package io.millrace.partition.log;
 import io.millrace.partition.raft.Payload;
 import java.nio.ByteBuffer;
 
-/** Walks the fixed headers of Kafka record batches, format 2; what is in the batches is none of the log's business. */
+/** An offset reader for Kafka v2 record batches. It reads only the fixed batch headers and never the records. */
 enum RecordBatchOffsets implements OffsetReader {
     INSTANCE;
 
@@ -14,7 +14,7 @@ enum RecordBatchOffsets implements OffsetReader {
     private static final int MAX_TIMESTAMP = 35;
     private static final int HEADER_BYTES = 61;
 
-    /** The length field counts what comes after itself. */
+    /** The bytes that the batch length does not include: the base offset and the length field itself. */
     private static final int BEFORE_LENGTH_COUNTS = 12;
 
     @Override
@@ -28,8 +28,7 @@ enum RecordBatchOffsets implements OffsetReader {
             long baseOffset = bytes.getLong(at + BASE_OFFSET);
             int lastOffsetDelta = bytes.getInt(at + LAST_OFFSET_DELTA);
             if (baseOffset != next || lastOffsetDelta < 0) {
-                throw new IllegalArgumentException("a record batch must begin with offset " + next + ", but has "
-                        + baseOffset + " and last offset delta " + lastOffsetDelta);
+                throw new IllegalArgumentException("a record batch must begin with offset " + next + ", but has base offset " + baseOffset + " and last offset delta " + lastOffsetDelta);
             }
             next = baseOffset + lastOffsetDelta + 1L;
             at = batchEnd;
@@ -60,16 +59,16 @@ enum RecordBatchOffsets implements OffsetReader {
 
     private static int endOfBatch(ByteBuffer bytes, int at, int end) {
         if (end - at < HEADER_BYTES) {
-            throw new IllegalArgumentException("no room for the header of a record batch in " + (end - at) + " bytes");
+            throw new IllegalArgumentException("truncated record batch header: only " + (end - at) + " bytes remain");
         }
         int length = bytes.getInt(at + BATCH_LENGTH);
         if (length < HEADER_BYTES - BEFORE_LENGTH_COUNTS || length > end - at - BEFORE_LENGTH_COUNTS) {
             throw new IllegalArgumentException(
-                    "a record batch of length " + length + " in the remaining " + (end - at) + " bytes");
+                    "invalid record batch length " + length + " with " + (end - at) + " bytes remaining");
         }
         byte magic = bytes.get(at + MAGIC);
         if (magic != 2) {
-            throw new IllegalArgumentException("a record batch of format " + magic + " where only 2 is known");
+            throw new IllegalArgumentException("unsupported record batch format " + magic + "; expected 2");
         }
         return at + BEFORE_LENGTH_COUNTS + length;
     }

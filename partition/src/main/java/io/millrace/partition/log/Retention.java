@@ -4,10 +4,13 @@ import java.util.List;
 import java.util.OptionalLong;
 
 /**
- * How much of its past a partition keeps. Segments go as a whole, the oldest first, so it keeps up to a segment more.
+ * The retention limits of a partition. Whole segments are deleted, oldest first, so a partition may exceed its limits
+ * by up to one segment.
  *
- * @param maxAgeMillis records go when all in their segment are older than this, by their timestamps; {@link #UNLIMITED}: never
- * @param maxBytes records go while those after their segment have so many bytes or more; {@link #UNLIMITED}: never
+ * @param maxAgeMillis a segment is deleted when all of its record timestamps are older than this; {@link #UNLIMITED}
+ *     disables the limit
+ * @param maxBytes a segment is deleted when the later segments hold at least this many bytes; {@link #UNLIMITED}
+ *     disables the limit
  */
 public record Retention(long maxAgeMillis, long maxBytes) {
     public static final long UNLIMITED = Long.MAX_VALUE;
@@ -16,16 +19,16 @@ public record Retention(long maxAgeMillis, long maxBytes) {
     public Retention {
         if (maxAgeMillis < 1 || maxBytes < 0) {
             throw new IllegalArgumentException(
-                    "records cannot be kept for " + maxAgeMillis + " ms, nor " + maxBytes + " bytes of them");
+                    "retention time must be positive and retention size must not be negative, but they are " + maxAgeMillis + " ms and " + maxBytes + " bytes");
         }
     }
 
     /**
-     * The last entry that may go now; empty if none may. The segment that is still growing goes for its age only, and is then to be
-     * followed by another first.
+     * Returns the index of the last entry that may be deleted now, or empty if there is none. The active segment
+     * expires only by age, and must be rolled before it is deleted.
      *
-     * @param segments of the log, in order
-     * @param commitIndex nothing after it may go
+     * @param segments the segments of the log, in order
+     * @param commitIndex entries after this index are never deleted
      */
     public OptionalLong due(List<SegmentSummary> segments, long commitIndex, long nowMillis) {
         long bytesLeft = segments.stream().mapToLong(SegmentSummary::sizeBytes).sum();
@@ -48,10 +51,11 @@ public record Retention(long maxAgeMillis, long maxBytes) {
     }
 
     /**
-     * The last entry of the segments that have records before an offset only; empty if none has. The growing one stays.
+     * Returns the index of the last entry of the segments whose records all precede the offset, or empty if there are
+     * none. The active segment is excluded.
      *
-     * @param segments of the log, in order
-     * @param commitIndex nothing after it may go
+     * @param segments the segments of the log, in order
+     * @param commitIndex entries after this index are never deleted
      */
     public static OptionalLong dueBefore(List<SegmentSummary> segments, long commitIndex, long offset) {
         OptionalLong due = OptionalLong.empty();

@@ -8,8 +8,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is known in memory about one segment. Only the log's writer changes it; readers use the header, the sparse index
- * and {@link #end()}, and bound themselves by what the log has published.
+ * The in-memory state of one segment. Only the log's writer modifies it. Readers use the header, the sparse index and
+ * {@link #end()}, and never read beyond the view that the log has published.
  */
 final class Segment {
     private final SegmentHeader header;
@@ -21,7 +21,7 @@ final class Segment {
     private volatile LogPosition last;
     private volatile long nextOffset;
 
-    /** Strong while the segment grows; a sealed segment's can be had again from its file. */
+    /** A strong reference while the segment is active. The index of a sealed segment can be reloaded from its file. */
     private volatile @Nullable SparseIndex growing = new SparseIndex();
 
     private volatile SoftReference<SparseIndex> sealed = new SoftReference<>(null);
@@ -33,7 +33,7 @@ final class Segment {
         this.nextOffset = header.baseOffset();
     }
 
-    /** The frame that begins at {@link #end()} is now part of the segment. */
+    /** Adds the frame that starts at {@link #end()} to the segment. */
     void add(
             long index,
             long term,
@@ -56,7 +56,7 @@ final class Segment {
         end = position + frameBytes;
     }
 
-    /** Takes over what an index says about the segment up to some position. */
+    /** Restores the state that an index file describes, which may cover only a prefix of the segment. */
     void restore(SegmentIndex index) {
         termStarts.clear();
         termStarts.addAll(index.termStarts());
@@ -67,7 +67,10 @@ final class Segment {
         growing = index.sparse();
     }
 
-    /** The state before the frame at a slot of {@code sparse}: what a scan continues from. */
+    /**
+     * Returns the state of the segment just before the frame at the given slot of {@code sparse}, so that a scan can
+     * resume there.
+     */
     Segment restartedAt(int slotNumber, SparseIndex sparse) {
         Segment cut = new Segment(header);
         if (slotNumber < 0) {
@@ -103,7 +106,7 @@ final class Segment {
         sealed = new SoftReference<>(sparse);
     }
 
-    /** The sparse index of a segment that was not sealed. */
+    /** Returns the sparse index of the segment, which must not be sealed. */
     SparseIndex growingSparse() {
         SparseIndex sparse = growing;
         if (sparse == null) {
@@ -129,7 +132,7 @@ final class Segment {
         return header.firstIndex();
     }
 
-    /** Where the next frame goes. */
+    /** Returns the position of the next frame. */
     long end() {
         return end;
     }
@@ -150,7 +153,7 @@ final class Segment {
         return maxTimestamp;
     }
 
-    /** Where each term begins in this segment; the first entry always counts as a beginning. */
+    /** Returns where each term starts in this segment. The first entry always counts as a start. */
     List<TermStart> termStarts() {
         return termStarts;
     }

@@ -6,11 +6,11 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The first bytes of a segment; the layout is in the package description.
+ * The header of a segment file. See the package documentation for the layout.
  *
- * @param previous the position before the first entry
- * @param baseOffset the next offset there
- * @param salt makes frames of this segment distinguishable from copies of frames of any other
+ * @param previous the log position before the first entry
+ * @param baseOffset the next offset at that position
+ * @param salt a random value that distinguishes this segment's frames from copies of other segments' frames
  */
 record SegmentHeader(LogPosition previous, long baseOffset, long salt) {
     static final int BYTES = 64;
@@ -59,9 +59,9 @@ record SegmentHeader(LogPosition previous, long baseOffset, long salt) {
     }
 
     /**
-     * The header at the start of some bytes, or null if there is none that is whole.
+     * Decodes the header at the start of the array. Returns null if it is incomplete or invalid.
      *
-     * @throws UnsupportedOperationException if it is whole, and of a version that is not known here
+     * @throws UnsupportedOperationException if the header is valid but has an unknown format version
      */
     static @Nullable SegmentHeader decode(byte[] array, int length) {
         if (length < BYTES) {
@@ -73,8 +73,7 @@ record SegmentHeader(LogPosition previous, long baseOffset, long salt) {
         }
         short version = bytes.getShort();
         if (version != VERSION) {
-            throw new UnsupportedOperationException("a segment of format version " + version + "; known here: "
-                    + VERSION + ". It was written by a newer release: run that one");
+            throw new UnsupportedOperationException("a segment of format version " + version + ", but this release supports only version " + VERSION + ". It was written by a newer release; run that release instead");
         }
         bytes.getShort();
         LogPosition previous = new LogPosition(bytes.getLong(), bytes.getLong());

@@ -11,9 +11,9 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an {@code .index} file says about the frames of a segment up to {@code end}, all of which were durable when it
- * was written. The file is written in one piece and never changed; whether it is whole, a checksum tells; whether it
- * belongs to the segment, the salt.
+ * The contents of an {@code .index} file. It describes the frames of a segment up to {@code end}, all of which were
+ * durable when it was written. The file is written once and never modified. A checksum detects incomplete files, and
+ * the salt ties the file to its segment.
  */
 record SegmentIndex(
         long salt,
@@ -35,7 +35,7 @@ record SegmentIndex(
         return SegmentHeader.digits(firstIndex) + SUFFIX;
     }
 
-    /** The name of the index of a segment. */
+    /** Returns the name of the index file for a segment file. */
     static String besides(String segmentFileName) {
         return segmentFileName.substring(0, segmentFileName.indexOf('.')) + SUFFIX;
     }
@@ -44,7 +44,7 @@ record SegmentIndex(
         return name.endsWith(SUFFIX);
     }
 
-    /** Not forced: a torn file is found out, and made again. */
+    /** Writes the file without an fsync. A torn file is detected and rebuilt. */
     void write(Storage storage, long firstIndex) throws IOException {
         int slots = sparse.count();
         int size = FIXED_BYTES + termStarts.size() * TERM_BYTES + slots * SLOT_BYTES + Integer.BYTES;
@@ -71,7 +71,7 @@ record SegmentIndex(
         }
     }
 
-    /** The index of a segment, or null if there is none that is whole and belongs to it. */
+    /** Reads the index of a segment. Returns null if it is missing, invalid, or belongs to another segment. */
     static @Nullable SegmentIndex read(Storage storage, SegmentHeader header) throws IOException {
         byte[] array;
         try (StorageFile file = storage.open(fileName(header.firstIndex()))) {
@@ -84,7 +84,7 @@ record SegmentIndex(
                 return null;
             }
         } catch (NoSuchFileException | UnreadableException missing) {
-            return null; // it can be made again
+            return null; // the index can be rebuilt
         }
         ByteBuffer bytes = ByteBuffer.wrap(array);
         CRC32C crc = new CRC32C();

@@ -5,8 +5,8 @@ import java.nio.ByteBuffer;
 import java.util.OptionalLong;
 
 /**
- * Goes over the frames of a segment that memory knows nothing of yet, adds the good ones to the {@link Segment}, and
- * stops at the first place where the expected frame is not.
+ * A scan of the frames that are not yet part of a {@link Segment}'s in-memory state. It adds valid frames to the
+ * segment and stops at the first missing or invalid frame.
  */
 final class SegmentScan {
     static final int CHUNK_BYTES = 256 * 1024;
@@ -27,9 +27,9 @@ final class SegmentScan {
     }
 
     /**
-     * Adds all good frames from the segment's end on.
+     * Adds all valid frames after the current end of the segment.
      *
-     * @param stopBefore the index of the first entry to leave alone
+     * @param stopBefore the index of the first entry not to add
      * @param limit the size of the file
      */
     static SegmentScan run(
@@ -53,7 +53,7 @@ final class SegmentScan {
             scan.provenDurable = Math.max(scan.provenDurable, frames.durableIndex());
             if (frames.isMark()) {
                 scan.onMark = true;
-                scan.problem = "a mark that everything before is durable";
+                scan.problem = "a flush marker";
                 break;
             }
             segment.add(
@@ -69,12 +69,12 @@ final class SegmentScan {
         return scan;
     }
 
-    /** The latest entry of which a good frame says that it had been forced when that frame was written. */
+    /** Returns the highest durable index recorded in any valid frame. */
     long provenDurable() {
         return provenDurable;
     }
 
-    /** Whether there was a good frame or mark at all. */
+    /** Returns whether the scan found any valid frame or flush marker. */
     boolean foundAnything() {
         return foundAnything;
     }
@@ -83,18 +83,18 @@ final class SegmentScan {
         return onMark;
     }
 
-    /** Why the scan ended before the limit. */
+    /** Returns the reason why the scan stopped before the limit. */
     String problem() {
         return problem;
     }
 
-    /** What lies behind the place where a scan ended. */
+    /** A description of the bytes after the position where the scan stopped. */
     record Tail(boolean isZero, OptionalLong proofPosition) {}
 
     /**
-     * Looks for a good frame behind the end whose writer knew that the entry expected at the end was durable. Frames
-     * between two forces reach the disk in any order, so a good frame alone proves nothing: it may have been written
-     * together with the one that is missing.
+     * Searches the tail for a valid frame whose durable index covers the missing entry. Frames written between two
+     * fsyncs reach the disk in any order, so a valid frame alone proves nothing: it may have been written together with
+     * the missing one.
      */
     Tail examineTail() throws IOException {
         long from = segment.end() + (onMark ? EntryFrame.HEADER_BYTES : 0);
@@ -117,12 +117,15 @@ final class SegmentScan {
             if (heads == 0) {
                 break;
             }
-            start += heads; // a header across two chunks is looked at in the second
+            start += heads; // a header that spans two chunks is examined in the second
         }
         return new Tail(zero, OptionalLong.empty());
     }
 
-    /** Cheap enough for every byte of a segment; almost nothing but a frame passes. */
+    /**
+     * Filters candidate positions. It is cheap enough to run at every byte of a segment, and rarely matches anything
+     * but a frame.
+     */
     private boolean mayProve(ByteBuffer bytes, int at, long position, long expected) {
         long index = bytes.getLong(at + EntryFrame.INDEX);
         long durable = bytes.getLong(at + EntryFrame.DURABLE);

@@ -1,14 +1,14 @@
 package io.millrace.partition.log;
 
 /**
- * What retention has to know about a segment.
+ * The properties of a segment that retention needs.
  *
- * @param firstIndex of the first entry, present or to come
- * @param lastIndex of the last entry; {@code firstIndex - 1} if there is none
- * @param baseOffset of the first record, present or to come
- * @param nextOffset after the last record
- * @param sizeBytes on disk, without what is preallocated
- * @param maxTimestamp the latest of its records, in milliseconds, or {@link OffsetReader#NO_TIMESTAMP}
+ * @param firstIndex the index of the first entry, even if it has not been appended yet
+ * @param lastIndex the index of the last entry, or {@code firstIndex - 1} if the segment is empty
+ * @param baseOffset the offset of the first record, even if it has not been appended yet
+ * @param nextOffset the offset after the last record
+ * @param sizeBytes the size on disk, excluding preallocated space
+ * @param maxTimestamp the largest record timestamp in milliseconds, or {@link OffsetReader#NO_TIMESTAMP}
  */
 public record SegmentSummary(
         long firstIndex, long lastIndex, long baseOffset, long nextOffset, long sizeBytes, long maxTimestamp) {}

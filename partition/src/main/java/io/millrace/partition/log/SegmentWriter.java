@@ -6,14 +6,18 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes frames to the end of the segment that grows. Frames of one append gather in a borrowed buffer: one copy of
- * each payload (the one into native memory that any write from the heap makes), and one system call for every
- * {@value BufferPool#BUFFER_BYTES} bytes. A large write is widened to whole blocks, so that it is one request to the disk and not three.
+ * The writer that appends frames to the active segment. The frames of one append are collected in a pooled direct
+ * buffer. This costs one copy per payload, which any write from the heap needs anyway, and one system call per
+ * {@value BufferPool#BUFFER_BYTES} bytes. A large write is padded to whole blocks, so that it needs one disk request
+ * instead of three.
  */
 final class SegmentWriter {
     private static final int PREALLOCATE_BYTES_MIN = 64 * 1024;
 
-    /** Room for so many like the last one. More would be cheaper still, but whoever has to wait for the zeros waits longer. */
+    /**
+     * Preallocate space for this many writes of the latest size. More would be cheaper on average, but would further
+     * delay the append that writes the zeros.
+     */
     private static final int WRITES_AHEAD = 64;
 
     private static final byte[] ZEROS = new byte[ChannelFile.BLOCK_BYTES];
@@ -28,16 +32,19 @@ final class SegmentWriter {
     private long nextPreallocation = PREALLOCATE_BYTES_MIN;
     private @Nullable ByteBuffer buffer;
 
-    /** Where in the file the buffer's first byte belongs: at the start of a block. */
+    /** The file position of the buffer's first byte. Always block-aligned. */
     private long bufferPosition;
 
-    /** What the file has in its last block, if the last write was large: the page cache lacks it then, and would read it for a write of less. */
+    /**
+     * The contents of the file's last partial block, if the last write was large. That block is not in the page cache,
+     * so a partial write would have to read it from disk first.
+     */
     private byte @Nullable [] lastBlock;
 
     /**
-     * A writer at the end of a segment.
+     * Creates a writer positioned at the end of a segment.
      *
-     * @param allocated the size of the file: zeros, or a mark, from the segment's end on
+     * @param allocated the size of the file, which holds only zeros or a flush marker after the end of the segment
      */
     SegmentWriter(StorageFile file, Segment segment, long allocated) {
         this.file = file;
@@ -51,7 +58,7 @@ final class SegmentWriter {
         return segment;
     }
 
-    /** Adds a frame after all those before; {@link #flush} writes it. */
+    /** Buffers a frame. {@link #flush} writes it to the file. */
     void put(byte type, long index, long term, long durable, long nextOffset, Payload payload) throws IOException {
         ByteBuffer gathered = buffer;
         if (gathered == null) {
@@ -101,7 +108,10 @@ final class SegmentWriter {
         place(gathered);
     }
 
-    /** To whole blocks: by what the file has before these bytes, if that is known, and by zeros behind them. */
+    /**
+     * Pads the buffer to whole blocks: at the front with the file's existing bytes, if they are known, and at the end
+     * with zeros.
+     */
     private void widen(ByteBuffer gathered) {
         if (lastBlock != null) {
             gathered.put(0, lastBlock).position(0);
@@ -113,7 +123,7 @@ final class SegmentWriter {
         gathered.limit(end + zeros).put(end, ZEROS, 0, zeros);
     }
 
-    /** Writes what was put, and zeros ahead of it if they are used up. */
+    /** Writes the buffered frames without an fsync, and preallocates more space if needed. */
     void flush(LogSettings settings) throws IOException {
         ByteBuffer gathered = buffer;
         if (gathered == null) {
@@ -126,7 +136,7 @@ final class SegmentWriter {
         flushed = written;
     }
 
-    /** After a failure: the buffer must not stay away. What it held is not written. */
+    /** Discards the buffered frames and returns the buffer to the pool. Called after a failure. */
     void abandon() {
         ByteBuffer gathered = buffer;
         buffer = null;
@@ -136,12 +146,13 @@ final class SegmentWriter {
     }
 
     /**
-     * A force of a file that grew has to write its metadata as well, which takes twice the time; so grow in steps
-     * (measured in docs/decisions/006). Small steps first: most partitions of a large cluster hold little. Not after a
-     * large write: the next one will be large as well, and only be written twice.
+     * Extends the file with zeros in steps, because an fsync of a file that has grown must also write metadata, which
+     * takes twice as long (measured in decision 006). The first steps are small, since most partitions of a large
+     * cluster hold little data. Skipped after a large write, because the next write is probably large too and its range
+     * would be written twice.
      */
     private void preallocate(long justWritten, LogSettings settings) throws IOException {
-        long needed = written + EntryFrame.HEADER_BYTES; // room for the mark
+        long needed = written + EntryFrame.HEADER_BYTES; // include space for the flush marker
         if (needed <= allocated) {
             return;
         }
@@ -180,8 +191,8 @@ final class SegmentWriter {
     }
 
     /**
-     * Notes behind the last frame that everything before is durable. The next frame overwrites the note and carries
-     * the same news; until then it is what distinguishes a damaged last frame from a torn one. Not forced.
+     * Writes a flush marker after the last frame, without an fsync. The next frame overwrites it and carries the same
+     * durable index. Until then, the marker distinguishes a corrupt last frame from a torn one.
      */
     void mark() throws IOException {
         EntryFrame.encodeHeader(
@@ -195,10 +206,10 @@ final class SegmentWriter {
                 segment.nextOffset(),
                 Payload.EMPTY);
         file.write(ByteBuffer.wrap(header), segment.end());
-        lastBlock = null; // an idle log holds no more than it must
+        lastBlock = null; // minimize the memory held by an idle log
     }
 
-    /** Gives back what was preallocated, and a mark with it. The caller forces. */
+    /** Truncates the preallocated space and any flush marker. The caller must fsync. */
     void cutAtEnd() throws IOException {
         file.truncate(segment.end());
         allocated = segment.end();

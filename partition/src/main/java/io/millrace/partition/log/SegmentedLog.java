@@ -21,16 +21,16 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The entries of one replica on disk. The package description has the format and what a crash can and cannot do.
+ * The on-disk log of one replica. See the package documentation for the format and the crash guarantees.
  *
- * <p><b>Threads.</b> One at a time may call what changes the log ({@link #append}, {@link #truncateFrom}, {@link #sync},
- * {@link #trimPrefix}, {@link #reset}, {@link #close}, {@link #delete}); a second one gets an {@link
- * IllegalStateException}. Any number may read at the same time, and wait for nobody. A reader that races with a
- * truncation or a trim gets right entries or an {@link EntriesUnavailableException}.
+ * <p><b>Threading.</b> Only one thread at a time may modify the log ({@link #append}, {@link #truncateFrom},
+ * {@link #sync}, {@link #trimPrefix}, {@link #reset}, {@link #close}, {@link #delete}). A concurrent modification
+ * throws {@link IllegalStateException}. Any number of threads may read concurrently without waiting for the writer. A
+ * read that races with a truncation returns correct entries or throws {@link EntriesUnavailableException}.
  *
- * <p><b>Failure.</b> After an {@link IOException} of a call that changes the log, every later one throws {@link
- * LogFailedException}: open the log anew. Arguments are checked before anything is written; an {@link
- * IllegalArgumentException} leaves the log as it was.
+ * <p><b>Failures.</b> After a modification throws an {@link IOException}, all later modifications throw
+ * {@link LogFailedException} until the log is reopened. Arguments are validated before anything is written, so an
+ * {@link IllegalArgumentException} leaves the log unchanged.
  */
 public final class SegmentedLog implements Closeable {
     private static final SecureRandom SALTS = new SecureRandom();
@@ -48,9 +48,9 @@ public final class SegmentedLog implements Closeable {
 
     private SegmentWriter writer;
     private long durableIndex;
-    /** Whether that can be read behind the last entry, if nothing has followed. */
+    /** Whether a flush marker has been written for the current durable index. */
     private boolean isMarked = true;
-    /** Up to where the newest segment's index file, if there is one, describes it. */
+    /** The position up to which the active segment's index file covers it, or 0 if it has none. */
     private long indexedEnd;
 
     private SegmentedLog(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts)
@@ -68,21 +68,21 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Opens the log in a directory, or begins one. All its entries are durable then.
+     * Opens the log in a directory, creating it if necessary. All entries are durable when this method returns.
      *
-     * @throws LogCorruptedException if something that was durable is damaged
+     * @throws LogCorruptedException if durable data is corrupt
      */
     public static SegmentedLog open(Storage storage, LogSettings settings, OffsetReader offsets) throws IOException {
         return open(storage, settings, offsets, SALTS::nextLong);
     }
 
-    /** With the salts of new segments handed in, so that a simulation is the same each time. */
+    /** Opens the log with a given source of segment salts, which makes simulations deterministic. */
     static SegmentedLog open(Storage storage, LogSettings settings, OffsetReader offsets, LongSupplier salts)
             throws IOException {
         return new SegmentedLog(storage, settings, offsets, salts);
     }
 
-    /** Whether a log was ever begun in a directory, as far as that can be seen; not if its deletion has begun. */
+    /** Returns whether the directory contains a log. A log whose deletion has started does not count. */
     public static boolean isIn(Storage storage) throws IOException {
         Optional<LogReset> reset = LogReset.interrupted(storage);
         return reset.isPresent()
@@ -90,43 +90,48 @@ public final class SegmentedLog implements Closeable {
                 : storage.list().stream().anyMatch(SegmentHeader::isFileName);
     }
 
-    /** Deletes the log in a directory, whatever its state, and the directory. Nobody may have it open. */
+    /** Deletes the log, in any state, and its directory. The log must not be open. */
     public static void delete(Storage storage) throws IOException {
         LogReset.DELETION.makeDurable(storage);
         LogReset.removeFiles(storage);
         LogReset.end(storage);
         for (String other : storage.list()) {
-            storage.delete(other); // what others keep beside a log means nothing without it
+            storage.delete(other); // other files in the directory are meaningless without the log
         }
         storage.deleteDirectory();
     }
 
-    /** The position before the first entry; {@link LogPosition#ZERO} in a log that was never trimmed or reset. */
+    /**
+     * Returns the position before the first entry. It is {@link LogPosition#ZERO} until a prefix truncation or reset.
+     */
     public LogPosition start() {
         return view.start();
     }
 
-    /** The index of the first entry, present or to come. */
+    /** Returns the index of the first entry, even if it has not been appended yet. */
     public long firstIndex() {
         return view.firstIndex();
     }
 
-    /** The last entry that was appended, durable or not; {@link #start()} if there is none. */
+    /**
+     * Returns the position of the last appended entry, which may not be durable, or {@link #start()} if the log is
+     * empty.
+     */
     public LogPosition lastPosition() {
         return view.last();
     }
 
-    /** The offset of the first record, present or to come. */
+    /** Returns the offset of the first record, even if it has not been appended yet. */
     public long logStartOffset() {
         return view.logStartOffset();
     }
 
-    /** The offset of the next record to be appended. */
+    /** Returns the offset of the next record to be appended. */
     public long nextOffset() {
         return view.nextOffset();
     }
 
-    /** On disk, without indexes and what is preallocated. */
+    /** Returns the size on disk, excluding index files and preallocated space. */
     public long sizeBytes() {
         long sum = 0;
         for (Segment segment : view.segments()) {
@@ -135,12 +140,15 @@ public final class SegmentedLog implements Closeable {
         return sum;
     }
 
-    /** The segments in order, for whoever decides about retention. The last one is still growing. */
+    /** Returns the segments in order, for retention decisions. The last one is the active segment. */
     public List<SegmentSummary> segments() {
         return view.segments().stream().map(Segment::summary).toList();
     }
 
-    /** Where each term begins; the first entry of the log counts as a beginning. For the thread that changes the log. */
+    /**
+     * Returns where each term starts. The first entry of the log always counts as a start. Must be called on the writer
+     * thread.
+     */
     public List<TermStart> termStarts() {
         List<TermStart> all = new ArrayList<>();
         for (Segment segment : view.segments()) {
@@ -154,18 +162,18 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Writes entries behind the last one. They are readable when this returns, and durable after {@link #sync}.
+     * Appends entries. They are readable when this method returns, and durable after {@link #sync}.
      *
-     * @throws IllegalArgumentException if they do not follow the last entry, or their offsets do not
+     * @throws IllegalArgumentException if their indexes, terms or offsets do not follow the last entry
      */
     public void append(List<Entry> entries) throws IOException {
         changeAfter(() -> nextOffsetsOf(entries), nextOffsets -> appendChecked(entries, nextOffsets));
     }
 
     /**
-     * Makes all entries durable. {@link #mark} should follow, unless more entries do.
+     * Flushes all entries to disk. Call {@link #mark} afterwards unless more entries follow.
      *
-     * @return the last of them
+     * @return the position of the last entry
      */
     public LogPosition force() throws IOException {
         LogView now = view;
@@ -173,12 +181,15 @@ public final class SegmentedLog implements Closeable {
         return now.last();
     }
 
-    /** Notes behind the last entry that it was forced, if it was: then damage to it can be told from a write that was cut off. */
+    /**
+     * Writes a flush marker if the last entry has been flushed. Recovery can then distinguish corruption of that entry
+     * from a torn write.
+     */
     public void mark() throws IOException {
         change(this::markNow);
     }
 
-    /** Makes all entries durable, and notes it: {@link #force} and {@link #mark}. */
+    /** Flushes all entries and writes a flush marker. Equivalent to {@link #force} followed by {@link #mark}. */
     public LogPosition sync() throws IOException {
         LogPosition last = force();
         mark();
@@ -186,19 +197,21 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Takes away all entries from an index on, durably. Does nothing if there are none.
+     * Durably removes all entries from the given index on. Does nothing if there are none.
      *
-     * @throws IllegalArgumentException if that is before the first entry
+     * @throws IllegalArgumentException if the index is before the first entry
      */
     public void truncateFrom(long index) throws IOException {
         if (index < view.firstIndex()) {
             throw new IllegalArgumentException(
-                    "entry " + index + " cannot be truncated in a log that starts with " + view.firstIndex());
+                    "cannot truncate from entry " + index + ": the log starts at " + view.firstIndex());
         }
         change(() -> truncate(index));
     }
 
-    /** Begins a new segment, unless the newest one is empty: of segments that are full, a log may lose the first. */
+    /**
+     * Starts a new segment unless the active one is empty. Only sealed segments can be removed by prefix truncation.
+     */
     public void roll() throws IOException {
         change(() -> {
             if (!writer.segment().isEmpty()) {
@@ -208,8 +221,8 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Where the log may begin if the entries up to an index are not needed any more: it loses whole segments, and never the
-     * newest. {@link #start()} if there is nothing to lose.
+     * Returns the position at which the log can start if the entries up to the given index are no longer needed. Only
+     * whole segments are removed, and never the active one. Returns {@link #start()} if nothing can be removed.
      */
     public LogPosition trimmableTo(long index) {
         LogView now = view;
@@ -221,25 +234,25 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Deletes the segments for whose entries a snapshot stands, durably. After a crash the log begins as before or as after.
+     * Durably deletes the segments that a snapshot covers. After a crash, the log has either the old or the new start.
      *
-     * @param snapshot of a position that {@link #trimmableTo} gave. If the log does not have that any more, because a
-     *     snapshot that goes further has replaced it, nothing happens
+     * @param snapshot a snapshot at a position returned by {@link #trimmableTo}; ignored if a later snapshot has
+     *     replaced that position
      */
     public void trimPrefix(Snapshot snapshot) throws IOException {
         change(() -> trim(snapshot));
     }
 
-    /** What stands for the entries before {@link #start()}; empty if there never were any. */
+    /** Returns the snapshot that replaces the entries up to {@link #start()}, or empty if the log starts at zero. */
     public Optional<Snapshot> startSnapshot() throws IOException {
         LogPosition start = view.start();
         return start.index() == 0 ? Optional.empty() : Optional.of(SnapshotCodec.decode(encodedSnapshot(start)));
     }
 
     /**
-     * The bytes of {@link #startSnapshot()}, as {@link SnapshotCodec} writes them.
+     * Returns {@link #startSnapshot()} in the encoding of {@link SnapshotCodec}.
      *
-     * @throws EntriesUnavailableException if the log does not start at this position any more, or not yet
+     * @throws EntriesUnavailableException if the log does not currently start at this position
      */
     public Payload encodedSnapshot(LogPosition position) throws IOException {
         checkOpen();
@@ -250,18 +263,18 @@ public final class SegmentedLog implements Closeable {
             return SnapshotFile.read(storage, SnapshotFile.nameOf(position));
         } catch (NoSuchFileException trimmedMeanwhile) {
             throw new EntriesUnavailableException(
-                    "The log in " + storage + " does not start at " + position + " any more");
+                    "The log in " + storage + " no longer starts at " + position);
         }
     }
 
     /**
-     * Drops all entries and begins anew after a snapshot, durably: what a replica does that needs entries that its peers do
-     * not have any more. After a crash the log is either as before or as after.
+     * Durably deletes all entries and restarts the log after the snapshot. A replica does this when it needs entries
+     * that its peers no longer have. The operation is atomic with respect to crashes.
      */
     public void reset(Snapshot snapshot) throws IOException {
         LogPosition start = snapshot.position();
         change(() -> {
-            // Before any file goes, readers see a log without entries.
+            // Publish an empty log to readers before deleting any file.
             Segment empty = new Segment(new SegmentHeader(start, snapshot.nextOffset(), 0));
             view = new LogView(List.of(empty), start, snapshot.nextOffset(), view.history() + 1);
             writer.close();
@@ -278,28 +291,31 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * The entries of a range, as far as they are there and their payloads fit into {@code maxBytes}; at least one if
-     * there is one, however large.
+     * Returns the existing entries of a range, as many as fit into {@code maxBytes} of payload. The first entry is
+     * returned regardless of its size.
      *
-     * @throws EntriesUnavailableException if {@code from} was trimmed, or entries were truncated during the call
-     * @throws LogCorruptedException if what is on disk is not what was written
+     * @throws EntriesUnavailableException if {@code from} is before the start of the log, or entries were truncated
+     *     during the call
+     * @throws LogCorruptedException if the data on disk is corrupt
      */
     public List<Entry> read(long from, long toInclusive, int maxBytes) throws IOException {
         checkOpen();
         return reader.read(from, toInclusive, maxBytes);
     }
 
-    /** The offset after the last record of all entries up to an index, from {@code start().index()} on. */
+    /**
+     * Returns the offset after the last record up to the given index, which must be at least {@code start().index()}.
+     */
     public long nextOffsetAt(long index) throws IOException {
         checkOpen();
         return reader.nextOffsetAt(index);
     }
 
     /**
-     * The index of the entry that holds the record with an offset.
+     * Returns the index of the entry that contains the given offset.
      *
-     * @throws EntriesUnavailableException if it was trimmed
-     * @throws IllegalArgumentException if it is not there yet
+     * @throws EntriesUnavailableException if the offset is before the start of the log
+     * @throws IllegalArgumentException if the offset has not been appended yet
      */
     public long indexOfOffset(long offset) throws IOException {
         checkOpen();
@@ -307,29 +323,31 @@ public final class SegmentedLog implements Closeable {
     }
 
     /**
-     * Payloads from the entry that holds the record with this offset on, to be passed on without reading them: they were just found to be good.
+     * Returns verified payloads for zero-copy sending, starting at the entry that contains the given offset.
      *
-     * @param toIndex no entry after this one
-     * @param maxBytes not more than this
-     * @return nothing if they are small, or larger than {@code maxBytes}, or cannot be read
+     * @param toIndex the last entry to include
+     * @param maxBytes the maximum total payload size
+     * @return empty if the first payload is too small to benefit, is larger than {@code maxBytes}, or is invalid
      */
     public Optional<FileSlice> slice(long offset, long toIndex, int maxBytes) throws IOException {
         checkOpen();
         return reader.slice(offset, toIndex, maxBytes);
     }
 
-    /** The first entry that has a record with this timestamp or a later one. */
+    /** Returns the index of the first entry that has a record with this timestamp or a later one. */
     public OptionalLong indexOfTimestamp(long timestampMillis) throws IOException {
         checkOpen();
         return reader.indexOfTimestamp(timestampMillis);
     }
 
-    /** Closes what only readers have open; who reads again opens it again. From any thread. */
+    /** Closes the files that are open only for reading. Later reads reopen them. Thread-safe. */
     public void closeReadFiles() throws IOException {
         reader.forgetFiles();
     }
 
-    /** Makes everything durable, gives back what was preallocated, and closes the files. A failed log is only closed. */
+    /**
+     * Flushes all entries, releases preallocated space and closes the files. A failed log is closed without flushing.
+     */
     @Override
     public void close() throws IOException {
         if (closed) {
@@ -346,7 +364,7 @@ public final class SegmentedLog implements Closeable {
         }
     }
 
-    /** Closes the log and deletes it, and its directory, durably. */
+    /** Closes the log and durably deletes it together with its directory. */
     public void delete() throws IOException {
         closed = true;
         writer.close();
@@ -366,10 +384,13 @@ public final class SegmentedLog implements Closeable {
         changeAfter(() -> Boolean.TRUE, checked -> change.run());
     }
 
-    /** The check may refuse with an exception without any harm; once the change began, an exception is a failure. */
+    /**
+     * Runs a validation and then a modification. An exception from the validation is harmless, but an exception from
+     * the modification marks the log as failed.
+     */
     private <T> void changeAfter(Supplier<T> check, Change<T> change) throws IOException {
         if (!changing.compareAndSet(false, true)) {
-            throw new IllegalStateException("two threads change the log in " + storage + " at the same time");
+            throw new IllegalStateException("concurrent modification of the log in " + storage);
         }
         try {
             checkOpen();
@@ -396,7 +417,7 @@ public final class SegmentedLog implements Closeable {
         }
     }
 
-    /** The offset after each entry. */
+    /** Validates the entries and returns the next offset after each of them. */
     private long[] nextOffsetsOf(List<Entry> entries) {
         LogPosition previous = view.last();
         long[] nextOffsets = new long[entries.size()];
@@ -444,7 +465,10 @@ public final class SegmentedLog implements Closeable {
         view = new LogView(segments, newest.last(), newest.nextOffset(), view.history());
     }
 
-    /** The full segment is durable before its successor exists, and that before it gets frames. */
+    /**
+     * Rolls the active segment. It is durable before its successor is created, and the successor is durable before it
+     * receives frames.
+     */
     private void rollNow() throws IOException {
         Segment full = writer.segment();
         writer.cutAtEnd();
@@ -511,14 +535,16 @@ public final class SegmentedLog implements Closeable {
             file.close();
             throw e;
         }
-        // Readers from now on do not go past the cut; those under way find another history when they are done.
+        // New reads stop at the truncation point. Reads in progress notice the changed truncation epoch when they
+        // finish.
         List<Segment> kept = new ArrayList<>(before.segments().subList(0, number));
         kept.add(shortened);
         writer.close();
         writer = successor;
         view = new LogView(List.copyOf(kept), shortened.last(), shortened.nextOffset(), before.history() + 1);
 
-        boolean promised = index <= durableIndex; // otherwise the cut is what a crash might have done
+        // otherwise the truncation is equivalent to a crash and needs no intent file
+        boolean promised = index <= durableIndex;
         if (promised) {
             LogTruncation truncation = new LogTruncation(index);
             truncation.makeDurable(storage);
@@ -554,7 +580,7 @@ public final class SegmentedLog implements Closeable {
         }
         SnapshotFile.write(storage, snapshot);
         publish(List.copyOf(before.segments().subList(dropped, before.segments().size())));
-        // From the beginning, one after the other: never a hole.
+        // Delete the oldest segment first, so that a crash never leaves a gap.
         for (int i = 0; i < dropped; i++) {
             deleteSegment(before.segments().get(i));
         }

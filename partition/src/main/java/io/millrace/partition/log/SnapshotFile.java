@@ -9,7 +9,10 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A {@link Snapshot} beside the segments: {@code <index of its position, 20 digits>.snapshot}. */
+/**
+ * The file that stores a {@link Snapshot} next to the segments, named {@code <index of its position, 20
+ * digits>.snapshot}.
+ */
 final class SnapshotFile {
     private static final String SUFFIX = ".snapshot";
 
@@ -19,7 +22,7 @@ final class SnapshotFile {
         return SegmentHeader.digits(position.index()) + SUFFIX;
     }
 
-    /** All that are there, whole or not; the latest first. */
+    /** Returns the names of all snapshot files, including incomplete ones, latest first. */
     static List<String> names(Storage storage) throws IOException {
         List<String> names = new ArrayList<>();
         for (String name : storage.list()) {
@@ -31,7 +34,7 @@ final class SnapshotFile {
         return names;
     }
 
-    /** Durable when this returns. */
+    /** Writes the snapshot durably. */
     static void write(Storage storage, Snapshot snapshot) throws IOException {
         String name = nameOf(snapshot.position());
         storage.delete(name);
@@ -41,7 +44,7 @@ final class SnapshotFile {
         storage.syncDirectory();
     }
 
-    /** The same content once more, durable when this returns. */
+    /** Rewrites the file with its current contents and makes it durable. */
     static void rewrite(Storage storage, String name) throws IOException {
         Payload bytes = read(storage, name);
         try (StorageFile file = storage.open(name)) {
@@ -56,10 +59,10 @@ final class SnapshotFile {
     }
 
     /**
-     * The bytes of one, verified.
+     * Reads and verifies an encoded snapshot.
      *
-     * @throws java.nio.file.NoSuchFileException if there is none
-     * @throws LogCorruptedException if it is not as it was written
+     * @throws java.nio.file.NoSuchFileException if the file does not exist
+     * @throws LogCorruptedException if the file is corrupt
      */
     static Payload read(Storage storage, String name) throws IOException {
         Payload bytes;
@@ -76,7 +79,10 @@ final class SnapshotFile {
         return bytes;
     }
 
-    /** Deletes all but one. Not durably: what comes back is deleted at the next opening. */
+    /**
+     * Deletes all other snapshot files. The deletion is not durable; files that reappear are deleted when the log is
+     * next opened.
+     */
     static void deleteAllBut(Storage storage, String kept) throws IOException {
         for (String name : names(storage)) {
             if (!name.equals(kept)) {

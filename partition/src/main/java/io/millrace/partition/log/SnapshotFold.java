@@ -13,8 +13,9 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Makes the snapshot of a later position out of the one at a log's start and the entries between: what is to stand for the
- * entries before the log may lose them. It depends on nothing else, so members that trim at the same position have the same.
+ * Builds a snapshot by applying log entries to the snapshot at the start of the log, in preparation for a prefix
+ * truncation. The result depends only on the log, so members that truncate at the same position get identical
+ * snapshots.
  */
 public final class SnapshotFold {
     private static final int READ_BYTES = 1 << 20;
@@ -22,13 +23,14 @@ public final class SnapshotFold {
     private SnapshotFold() {}
 
     /**
-     * Reads the log, and blocks meanwhile; the log may be written to.
+     * Builds the snapshot at a position. Blocks while reading the log, which may be written concurrently.
      *
-     * @param position of an entry that is committed
-     * @param founding in effect at the start of a log that was never trimmed
-     * @param stateMachine a fresh one, used up by this
-     * @throws EntriesUnavailableException if the log does not have the position, or was trimmed or reset meanwhile
-     * @throws LogCorruptedException if what is on disk is not what was written
+     * @param position the position of a committed entry
+     * @param founding the bootstrap configuration, used if the log starts at zero
+     * @param stateMachine a new state machine, which this method modifies
+     * @throws EntriesUnavailableException if the log does not contain the position, or was truncated or reset
+     *     concurrently
+     * @throws LogCorruptedException if the data on disk is corrupt
      */
     public static Snapshot of(SegmentedLog log, LogPosition position, Configuration founding, StateMachine stateMachine)
             throws IOException {
@@ -53,22 +55,22 @@ public final class SnapshotFold {
             }
         }
         if (!at.equals(position)) {
-            throw new EntriesUnavailableException("The log has no entry at " + position + ", but " + at);
+            throw new EntriesUnavailableException("The log has no entry at " + position + "; found " + at);
         }
         Snapshot folded =
                 new Snapshot(position, log.nextOffsetAt(position.index()), configuration, stateMachine.snapshot());
         long sizeBytes = folded.state().sizeBytes();
         if (sizeBytes > Snapshot.STATE_BYTES_MAX) {
-            throw new IOException("the state at " + position + " has " + sizeBytes + " bytes, more than "
-                    + Snapshot.STATE_BYTES_MAX + " cannot be sent to who needs it: the log is not trimmed");
+            throw new IOException("the snapshot at " + position + " is too large to send to followers: " + sizeBytes + " bytes; the limit is " + Snapshot.STATE_BYTES_MAX + ". The log prefix is not truncated");
         }
         return folded;
     }
 
     /**
-     * The last configuration in the log, committed or not; the one in effect at its start if there is none. Reads all of the log, and blocks.
+     * Returns the last configuration in the log, committed or not, or else the configuration at the start of the log.
+     * Blocks while reading the whole log.
      *
-     * @param founding as with {@link #of}
+     * @param founding see {@link #of}
      */
     public static Configuration configurationIn(SegmentedLog log, Configuration founding) throws IOException {
         LogPosition last = log.lastPosition();
@@ -77,7 +79,7 @@ public final class SnapshotFold {
                 : of(log, last, founding, NoState.INSTANCE).configuration();
     }
 
-    /** Of who wants to know nothing of the records. */
+    /** A state machine that ignores all entries. */
     enum NoState implements StateMachine {
         INSTANCE;
 

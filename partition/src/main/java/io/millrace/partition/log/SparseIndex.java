@@ -3,8 +3,9 @@ package io.millrace.partition.log;
 import java.util.Arrays;
 
 /**
- * For one entry in every so many bytes of a segment: its index, the next offset before it, the latest timestamp before
- * it, and its position. One thread adds, any number look up; slots are published by the write to {@link #view}.
+ * A sparse index of a segment. For one entry per index interval, it stores the entry's index and file position, and the
+ * next offset and largest timestamp before the entry. It supports one writer and many readers. Slots are published by
+ * the volatile write to {@link #view}.
  */
 final class SparseIndex {
     static final int SLOT_LONGS = 4;
@@ -18,7 +19,7 @@ final class SparseIndex {
 
     private volatile View view = NOTHING;
 
-    /** The first {@code count} slots never change once published; the array may have room for more. */
+    /** The first {@code count} slots are immutable once published. The array may have spare capacity. */
     private static final class View {
         final long[] slots;
         final int count;
@@ -32,7 +33,10 @@ final class SparseIndex {
             return slots[slot * SLOT_LONGS + field];
         }
 
-        /** The last slot whose field is at most (or, if strict, less than) the value; -1 if there is none. */
+        /**
+         * Returns the last slot whose field is at most the value (less than the value if strict), or -1 if there is
+         * none.
+         */
         int floor(int field, long value, boolean strict) {
             int low = 0;
             int high = count - 1;
@@ -49,7 +53,7 @@ final class SparseIndex {
         }
     }
 
-    /** A place to start reading from. */
+    /** A starting point for a scan. */
     record Slot(long index, long offsetBefore, long maxTimestampBefore, long position) {}
 
     void add(long index, long offsetBefore, long maxTimestampBefore, long position) {
@@ -78,22 +82,25 @@ final class SparseIndex {
                 now.field(number, POSITION));
     }
 
-    /** The slot to start from to find an entry, or -1 for the first frame. */
+    /** Returns the slot from which to scan for an entry, or -1 for the first frame. */
     int floorOfIndex(long index) {
         return view.floor(INDEX, index, false);
     }
 
-    /** The slot to start from to find the entry that holds an offset, or -1 for the first frame. */
+    /** Returns the slot from which to scan for an offset, or -1 for the first frame. */
     int floorOfOffset(long offset) {
         return view.floor(OFFSET, offset, false);
     }
 
-    /** The slot to start from to find the first entry that has a timestamp or a later one, or -1 for the first frame. */
+    /**
+     * Returns the slot from which to scan for the first entry with this timestamp or a later one, or -1 for the first
+     * frame.
+     */
     int floorOfTimestamp(long timestamp) {
         return view.floor(TIMESTAMP, timestamp, true);
     }
 
-    /** A new index of the first slots of this one. */
+    /** Returns a new index with the first {@code count} slots of this one. */
     SparseIndex prefix(int count) {
         View now = view;
         SparseIndex copy = new SparseIndex();

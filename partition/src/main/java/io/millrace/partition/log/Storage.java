@@ -4,31 +4,31 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * The directory of one log. The seam behind which tests put disks that lose, tear, flip and fail.
+ * The directory of one log. Tests implement this interface to inject lost writes, torn writes, bit flips and I/O
+ * errors.
  *
- * <p>What an implementation promises is what a POSIX file system promises, and no more: a file that was created or
- * deleted may be back as it was after a crash unless {@link #syncDirectory()} returned in between. Implementations are
- * safe for use by many threads.
+ * <p>Implementations give only the guarantees of a POSIX file system: a crash may undo the creation or deletion of a
+ * file until {@link #syncDirectory()} has returned. Implementations are thread-safe.
  */
 public interface Storage {
-    /** The names of the files, in no particular order. */
+    /** Returns the file names in no particular order. */
     List<String> list() throws IOException;
 
     /**
-     * A new, empty file.
+     * Creates an empty file.
      *
-     * @throws java.nio.file.FileAlreadyExistsException if the name is taken
+     * @throws java.nio.file.FileAlreadyExistsException if the file exists
      */
     StorageFile create(String name) throws IOException;
 
     /**
-     * An existing file, for reading and writing. The same file may be open more than once.
+     * Opens an existing file for reading and writing. The same file may be open more than once.
      *
-     * @throws java.nio.file.NoSuchFileException if there is none
+     * @throws java.nio.file.NoSuchFileException if the file does not exist
      */
     StorageFile open(String name) throws IOException;
 
-    /** Deletes a file; nothing happens if there is none. Whoever has it open can still read it. */
+    /** Deletes a file if it exists. Open handles can still read it. */
     void delete(String name) throws IOException;
 
     /** Makes all creations and deletions so far durable. */

@@ -6,27 +6,28 @@ import java.nio.ByteBuffer;
 import java.nio.channels.WritableByteChannel;
 
 /**
- * An open file. Written bytes may be lost in a crash, in any part and any order, until {@link #force()} returned; a
- * 512-byte sector is either written or not. Safe for concurrent readers beside one writer.
+ * An open file. Until {@link #force()} has returned, a crash may lose any subset of the written data, but a 512-byte
+ * sector is written atomically. Supports one writer and concurrent readers.
  */
 public interface StorageFile extends Closeable {
     /**
-     * From here on a write costs by its bytes, no longer by the call: then it is not worth while to write zeros ahead of it, but
-     * to spare the page cache, for which a buffer of {@link BufferPool} should begin where a block of the file does.
+     * The size from which the cost of a write is dominated by its bytes instead of the system call. Such writes do not
+     * benefit from preallocation, but do benefit from bypassing the page cache. That requires a {@link BufferPool}
+     * buffer aligned with the file's blocks.
      */
     int LARGE_BYTES = 128 * 1024;
 
     /**
      * Reads from {@code position} until the buffer is full or the file ends.
      *
-     * @return how many bytes were read, 0 at or after the end of the file
+     * @return the number of bytes read; 0 at or after the end of the file
      */
     int read(ByteBuffer target, long position) throws IOException;
 
     /**
-     * Passes bytes on to a socket, where the system can do so without their coming into this process.
+     * Transfers bytes to a socket, using zero-copy I/O where available.
      *
-     * @return how many: 0 if the socket takes no more for now, or the file ends before {@code position}
+     * @return the number of bytes sent; 0 if the socket buffer is full or the file ends before {@code position}
      */
     default int transferTo(long position, int bytes, WritableByteChannel socket) throws IOException {
         ByteBuffer piece = ByteBuffer.allocate(bytes);
@@ -37,10 +38,10 @@ public interface StorageFile extends Closeable {
     /** Writes all remaining bytes at {@code position}; the file grows as needed. */
     void write(ByteBuffer source, long position) throws IOException;
 
-    /** Makes content and size durable (fdatasync). After a failure nothing is known about either. */
+    /** Makes the contents and the size durable (fdatasync). After a failure, the state of both is unknown. */
     void force() throws IOException;
 
-    /** Cuts the file at {@code sizeBytes}; does nothing if it is not longer. */
+    /** Truncates the file to {@code sizeBytes}. Does nothing if it is not longer than that. */
     void truncate(long sizeBytes) throws IOException;
 
     long size() throws IOException;

@@ -1,15 +1,16 @@
 package io.millrace.partition.raft;
 
 /**
- * Whether a member keeps up with the leader (§4.2.1). Replication to it is divided into rounds: each brings all entries that
- * the leader had when the round began. A member has caught up while its rounds take less than an election timeout.
+ * Tracks whether a member keeps up with the leader (§4.2.1). Replication is divided into rounds, each of which covers
+ * all entries that the leader had when the round started. A member counts as caught up while its rounds take less than
+ * an election timeout.
  */
 final class CatchUp {
     private long roundEndsWithIndex;
     private long roundSinceMillis;
     private boolean lastRoundWasShort;
 
-    /** A first round. */
+    /** Starts a first round and discards the result of any earlier one. */
     void begin(long lastIndex, long nowMillis) {
         roundEndsWithIndex = lastIndex;
         roundSinceMillis = nowMillis;

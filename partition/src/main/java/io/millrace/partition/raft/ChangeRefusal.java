@@ -1,19 +1,19 @@
 package io.millrace.partition.raft;
 
-/** Why a change of the membership was not begun. */
+/** The reason why a membership change was rejected. */
 public enum ChangeRefusal {
     NOT_LEADER,
-    /** The leader has not committed an entry of its term yet: soon it has. */
+    /** The leader has not yet committed an entry in its term. This is transient. */
     NOTHING_COMMITTED_IN_TERM,
-    /** The one before is not committed yet. */
+    /** The previous change is not committed yet. */
     CHANGE_IN_PROGRESS,
-    /** Leadership is being handed over: ask the next leader. */
+    /** A leadership transfer is in progress. Retry with the next leader. */
     TRANSFERRING,
-    /** A learner whose log is still too far behind to be of use as a voter. */
+    /** The learner is too far behind to be promoted. */
     NOT_CAUGHT_UP,
     NOT_A_MEMBER,
-    /** Nobody could vote any more. */
+    /** The change would leave the group without voters. */
     LAST_VOTER,
-    /** It is so already. */
+    /** The change would have no effect. */
     UNCHANGED
 }

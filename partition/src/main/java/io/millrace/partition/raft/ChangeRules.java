@@ -2,14 +2,14 @@ package io.millrace.partition.raft;
 
 import java.util.Optional;
 
-/** When a leader may begin a change of its group's membership. */
+/** The rules for when a leader may start a membership change. */
 class ChangeRules {
     /**
-     * Why not now; empty if it may.
+     * Returns why the change cannot start now, or empty if it can.
      *
-     * @param lastChangeIndex the entry that made the present membership
-     * @param firstIndexOfTerm of the leader's term
-     * @param caughtUp the member that the change is about has, or will soon have, all of the log
+     * @param lastChangeIndex the index of the entry that established the current membership
+     * @param firstIndexOfTerm the first index of the leader's term
+     * @param caughtUp whether the affected member has caught up with the log
      */
     Optional<ChangeRefusal> refusal(
             MembershipChange change,
@@ -29,12 +29,14 @@ class ChangeRules {
     }
 
     /**
-     * Ongaro's correction of §4.1 (raft-dev, 10 July 2015). Without it, two leaders each with a change of their own:
+     * Returns whether the leader has committed an entry in its term. This is Ongaro's correction to §4.1 (raft-dev, 10
+     * July 2015). Without it, concurrent changes by two leaders can overwrite a committed entry:
      *
      * <pre>
-     *   1, 2, 3, 4 vote      leader 1 of term 1 appends C = {1,2,3,4,5} to its own log only, and stops
-     *                        leader 2 of term 2, elected by 2, 3, 4, appends D = {2,3,4} and commits it with 2 and 3
-     *   1 leads term 3       by votes of 1, 4, 5, a majority of C, none of which knows D; it overwrites D
+     * voters are 1, 2, 3, 4
+     * term 1   leader 1 appends C = {1,2,3,4,5} to its own log only, and stops
+     * term 2   leader 2, elected by 2, 3, 4, appends D = {2,3,4} and commits it with 2 and 3
+     * term 3   1 is elected by 1, 4, 5 (a majority of C, none of which has D) and overwrites D
      * </pre>
      */
     boolean committedInTerm(long firstIndexOfTerm, long commitIndex) {

@@ -1,13 +1,13 @@
 package io.millrace.partition.raft;
 
 /**
- * A membership and the entry that says so (§4.1). It is in effect from when that entry is appended, committed or not, until
- * the next one is, or this one is cut off.
+ * A membership and the position of the entry that defines it (§4.1). It takes effect when that entry is appended, even
+ * before it is committed, and stays in effect until the next configuration is appended or the entry is truncated.
  *
- * @param position of the entry; {@link LogPosition#ZERO} for the membership that the group was founded with
+ * @param position the position of the entry, or {@link LogPosition#ZERO} for the bootstrap membership
  */
 public record Configuration(LogPosition position, Membership membership) {
-    /** Of a group that has changed nothing yet. */
+    /** Returns the initial configuration of a group. */
     public static Configuration founding(Membership membership) {
         return new Configuration(LogPosition.ZERO, membership);
     }

@@ -5,30 +5,35 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * Which membership is in effect, and which ones may be if entries are cut off (§4.1).
+ * The current configuration, and the earlier ones that a log truncation could restore (§4.1).
  *
- * <p>What is known of configurations is kept in {@link HardState}, which is durable before the entries themselves are
- * written. So a restart need not look for them in the log: a configuration is in effect if the log has its position. What was
- * in effect where the log starts is known from the snapshot there, or is the membership that the group was founded with.
+ * <p>The known configurations are stored in {@link HardState}, which is made durable before their entries are written.
+ * A restart therefore does not need to scan the log: a stored configuration is valid if the log contains its position.
+ * The configuration at the start of the log comes from the snapshot, or is the bootstrap membership.
  *
  * <pre>
- *   at the start   noted   log after a crash      in effect
- *   founding       3, 9    1 … 9                  9
- *   founding       3, 9    1 … 8                  3: the crash came between the note and the entry
- *   founding       3, 9    1 … 8, another 9       3: 9 had been cut off
- *   7              3, 9    9 …                    9
- *   12             3, 9    13 …                   12: a snapshot has taken the place of the log that had 3 and 9
+ * at log start   stored   log after a crash      in effect
+ * bootstrap      3, 9     1 … 9                  9
+ * bootstrap      3, 9     1 … 8                  3: crashed after storing 9, before writing its entry
+ * bootstrap      3, 9     1 … 8, another 9       3: entry 9 was truncated
+ * 7              3, 9     9 …                    9
+ * 12             3, 9     13 …                   12: a snapshot replaced the log that contained 3 and 9
  * </pre>
  */
 final class ConfigurationHistory {
-    /** In effect the last; the first is committed, and so is, since a leader has one change at a time, all but the last. */
+    /**
+     * The last element is in effect. The first is committed, and so are all others except possibly the last, because a
+     * leader makes one change at a time.
+     */
     private final ArrayList<Configuration> inLog = new ArrayList<>();
-    /** Cut off, but perhaps still on the disk: a crash may bring them back. */
+    /** Truncated configurations that may still be on disk and could reappear after a crash. */
     private final ArrayList<Configuration> cutOff = new ArrayList<>();
 
     /**
-     * @param atStart in effect where the log starts
-     * @param noted what {@link #noted} gave before the restart, or nothing
+     * Restores the history after a restart.
+     *
+     * @param atStart the configuration at the start of the log
+     * @param noted the result of {@link #noted} before the restart, or an empty list
      */
     ConfigurationHistory(Configuration atStart, List<Configuration> noted, TermHistory log) {
         inLog.add(atStart);
@@ -52,7 +57,7 @@ final class ConfigurationHistory {
         return inLog.get(inLog.size() - 1);
     }
 
-    /** The last one that is known to be committed. */
+    /** Returns the latest configuration that is known to be committed. */
     Configuration settled(long commitIndex) {
         boolean lastIsSettled = inLog.size() == 1 || last().index() <= commitIndex;
         return lastIsSettled ? last() : inLog.get(inLog.size() - 2);
@@ -60,34 +65,37 @@ final class ConfigurationHistory {
 
     void append(Entry entry) {
         Configuration added = new Configuration(entry.position(), MembershipCodec.decode(entry.payload()));
-        Invariant.check(added.index() > latestIndex(), "configuration %s after %s", added, last());
+        Invariant.check(added.index() > latestIndex(), "configuration %s is out of order after %s", added, last());
         cutOff.remove(added);
         inLog.add(added);
     }
 
     void truncateFrom(long index) {
         while (last().index() >= index) {
-            Invariant.check(inLog.size() > 1, "the committed configuration %s to be cut", last());
+            Invariant.check(inLog.size() > 1, "cannot truncate the committed configuration %s", last());
             cutOff.add(inLog.remove(inLog.size() - 1));
         }
     }
 
-    /** A snapshot takes the place of the log; until that is durable, a crash may bring back what was in it. */
+    /**
+     * Replaces the history when a snapshot replaces the log. Until that is durable, a crash can restore the old
+     * configurations.
+     */
     void restartAt(Configuration atStart) {
         cutOff.addAll(inLog);
         inLog.clear();
         inLog.add(atStart);
     }
 
-    /** Whatever was cut is off the disk. */
+    /** Records that all truncations have reached the disk. */
     void cutsAreDurable() {
         cutOff.clear();
     }
 
     /**
-     * Forgets what is older than the last one that is committed and on disk.
+     * Discards the configurations before the latest one that is both committed and durable.
      *
-     * @return whether there was something: then {@link #noted} has changed
+     * @return whether anything was discarded, in which case {@link #noted} has changed
      */
     boolean settle(long committedAndDurableIndex) {
         boolean changed = false;
@@ -101,7 +109,10 @@ final class ConfigurationHistory {
         return changed;
     }
 
-    /** To be made durable. Of each the log tells whether it is in effect. */
+    /**
+     * Returns the configurations to store in the hard state. After a restart, the log determines which of them are
+     * valid.
+     */
     List<Configuration> noted() {
         ArrayList<Configuration> noted = new ArrayList<>(inLog);
         noted.addAll(cutOff);

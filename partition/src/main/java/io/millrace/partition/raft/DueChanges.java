@@ -7,19 +7,29 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** What the next change of a group's members is, as its leader sees them: one at a time, and none that would cost the group its majority. */
+/**
+ * The leader's planner for membership changes. It proposes one change at a time, and never one that would cost the
+ * group its quorum.
+ */
 final class DueChanges {
-    /** With fewer, records would be on one disk only while another is rebuilt. */
+    /**
+     * The minimum number of voters for rebuilding one of them. With fewer, records would be on only one disk during the
+     * rebuild.
+     */
     private static final int VOTERS_TO_REBUILD_FROM = 3;
 
     private final NodeId self;
     private final RaftSettings settings;
     private final NavigableMap<NodeId, Progress> peers;
     private @Nullable NavigableSet<NodeId> learnersWished;
-    /** Who shall be members; empty: whoever they are. */
+    /** The target voters. Empty means that the current voters are kept. */
     private NavigableSet<NodeId> target = new TreeSet<>();
 
-    /** @param peers the leader's: how far each other member is */
+    /**
+     * Creates the planner.
+     *
+     * @param peers a live view of the leader's replication progress for the other members
+     */
     DueChanges(NodeId self, RaftSettings settings, NavigableMap<NodeId, Progress> peers) {
         this.self = self;
         this.settings = settings;
@@ -27,14 +37,14 @@ final class DueChanges {
     }
 
     /**
-     * Whether it can take part in a majority: it has, or will soon have, all of the log, and it would vote. Not everybody would who
-     * has the log:
+     * Returns whether a member can be part of a quorum: it has caught up with the log, and it is willing to vote.
+     * Having the log is not enough, as this scenario shows:
      *
      * <pre>
-     *   4, 5 vote, 6 learner    6 has all there is, but does not know yet that its incarnation was admitted
-     *   4, 5, 6                 4 and 5 have that, and commit it
-     *   4, 6                    4 and 5 have that, and stop before 6 has any of it
-     *   4 needs 6's vote, and gets none, for ever
+     * voters 4, 5; learner 6   6 has the whole log but does not know yet that its incarnation was admitted
+     * voters 4, 5, 6           4 and 5 commit this configuration
+     * voters 4, 6              4 and 5 append this one, and stop before 6 has received either
+     *                          4 now needs the vote of 6, which 6 never grants
      * </pre>
      */
     boolean hasCaughtUp(Membership membership, NodeId peer, long nowMillis) {
@@ -46,17 +56,18 @@ final class DueChanges {
     }
 
     /**
-     * What must become of the members although nobody asks for it: those that lost their disk go and come back, and those whose
-     * log is damaged are allowed to give it up. Such a one goes on under its old incarnation until it knows:
+     * Returns the next change, if any. Repairs come first: a member that lost its disk is readmitted and later
+     * promoted, and a member with a corrupt log is allowed to discard it. The latter keeps its old incarnation until it
+     * learns that the change is committed:
      *
      * <pre>
-     *   3 votes, its incarnation is 0      it asks to be rebuilt
-     *   3 is returning, incarnation 1      the entry is on its way; 3 answers as 0 still, and is listened to
-     *   3 knows it to be committed         it sets its log aside and starts again, as 1, with nothing
-     *   3 has caught up as 1               it votes again
+     * 3 is a voter, incarnation 0     it requests a rebuild
+     * 3 is returning, incarnation 1   the entry is in flight; 3 still responds as 0, which the leader accepts
+     * 3 learns of the commit          it moves its log aside and restarts empty as incarnation 1
+     * 3 catches up as 1               it is promoted to voter again
      * </pre>
      *
-     * @param damaged whether the leader's own log is
+     * @param damaged whether the leader's own log is corrupt
      */
     Optional<MembershipChange> next(Membership membership, boolean damaged, long nowMillis) {
         for (var peer : peers.entrySet()) {
@@ -101,14 +112,15 @@ final class DueChanges {
                 });
     }
 
-    /** From now on these are to be the members, and vote. */
+    /** Sets the target voters, which are to become the only members. */
     void shallBe(NavigableSet<NodeId> voters) {
         target = voters;
     }
 
     /**
-     * Whether the group can do without a member's log: one at a time, with all others at hand. So two members with a damaged
-     * sector each never stop a group that together has everything.
+     * Returns whether the group can spare a member's log. Voters are rebuilt one at a time and only while all others
+     * are available. Two members with one bad sector each therefore never stop a group that still has every entry
+     * somewhere.
      */
     private boolean mayBeRebuilt(Membership membership, NodeId node, boolean damaged, long nowMillis) {
         if (damaged || !membership.isVoter(node)) {
@@ -129,7 +141,7 @@ final class DueChanges {
                 && hasCaughtUp(membership, peer, nowMillis);
     }
 
-    /** Whether something is due, or will be when a member has caught up. */
+    /** Returns whether a change is pending, or will be once a member has caught up. */
     boolean isAwaited(Membership membership, boolean damaged, long nowMillis) {
         return next(membership, damaged, nowMillis).isPresent()
                 || !isAtTarget(membership)
@@ -166,7 +178,10 @@ final class DueChanges {
         learnersWished = new TreeSet<>(learners);
     }
 
-    /** Those to one of whom this leader is to hand over, since it stands in the way of those that shall be the members; empty if it does not. */
+    /**
+     * Returns the transfer candidates if this leader must transfer leadership to complete a reassignment, and otherwise
+     * empty.
+     */
     Optional<NavigableSet<NodeId>> heirs(Membership membership, long nowMillis) {
         return dueToTarget(membership, nowMillis)
                 .filter(Relocation.HandOver.class::isInstance)

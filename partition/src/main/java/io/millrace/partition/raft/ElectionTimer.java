@@ -3,15 +3,16 @@ package io.millrace.partition.raft;
 import java.util.Random;
 
 /**
- * When a member has waited long enough for its leader, and what it promises by waiting.
+ * The election timer, together with the leader stickiness and lease rules that depend on when the leader was last
+ * heard.
  *
- * <p>After a campaign in vain the next wait is twice as long, and four times at most, until there is a leader: where an election
- * takes longer than the timeout – a thousand groups elect at once, and wait for each other's disks – trying again as soon would
- * never end. More would keep those waiting who come back.
+ * <p>After each failed campaign the timeout doubles, up to a factor of four, until a leader is known. An election can
+ * take longer than the timeout when a thousand groups elect at once and wait for the same disks, and retrying at the
+ * same rate would then never succeed. A larger factor would delay elections when members come back.
  */
 final class ElectionTimer {
     private static final int DOUBLINGS_MAX = 2;
-    /** So often others are asked again soon: after one, two and four intervals of heartbeats. */
+    /** The number of fast pre-vote retries. They happen after one, two and four heartbeat intervals. */
     private static final int HURRIED_QUESTIONS = 3;
 
     private static final long NEVER_MILLIS = Long.MIN_VALUE / 2;
@@ -20,16 +21,16 @@ final class ElectionTimer {
     private final Random random;
     private final long startedMillis;
     private long heardMillis = NEVER_MILLIS;
-    /** Its process has ended since it was heard of. */
+    /** Whether the leader's process is known to have ended since it was last heard. */
     private boolean leaderGone;
 
     private long deadlineMillis;
-    /** Since a leader was heard of. */
+    /** The number of campaigns since a leader was last heard. */
     private int campaigns;
 
-    /** So many are left. */
+    /** The number of remaining fast retries. */
     private int hurriedQuestions;
-    /** It waits for an answer, and only for a moment. */
+    /** Whether the current deadline is for a fast retry. */
     private boolean hurried;
 
     ElectionTimer(RaftSettings settings, Random random, long nowMillis) {
@@ -54,12 +55,15 @@ final class ElectionTimer {
         campaigns += hurried ? 0 : 1;
     }
 
-    /** This member need not wait, but the others may only be starting, and do not hear it yet. */
+    /**
+     * Enables fast retries for a requested campaign, because the other members may still be starting and miss the first
+     * request.
+     */
     void hurry() {
         hurriedQuestions = HURRIED_QUESTIONS;
     }
 
-    /** The others were asked whether they would vote. */
+    /** Records that pre-vote requests were sent, and schedules a fast retry if any remain. */
     void asked(long nowMillis) {
         if (hurriedQuestions > 0) {
             long wait = settings.heartbeatMillis() << (HURRIED_QUESTIONS - hurriedQuestions);
@@ -69,12 +73,12 @@ final class ElectionTimer {
         }
     }
 
-    /** They have answered. */
+    /** Disables fast retries, because a majority has responded. */
     void hurryNoMore() {
         hurriedQuestions = 0;
     }
 
-    /** Whether what is due is only to ask again what was asked a moment ago. */
+    /** Returns whether the current deadline is only a fast retry of the previous pre-vote. */
     boolean isHurried() {
         return hurried;
     }
@@ -84,20 +88,24 @@ final class ElectionTimer {
         hurriedQuestions = 0;
     }
 
-    /** The shell knows: there is nothing to wait for. Many groups hear it now, and are not to elect all at once. */
+    /**
+     * Shortens the timeout because the shell reports that the leader is gone. A random delay remains, because many
+     * groups get this report at once.
+     */
     void leaderGone(long nowMillis) {
         leaderGone = true;
         deadlineMillis = nowMillis + random.nextLong(settings.electionTimeoutMillisMin() + 1);
     }
 
-    /** When what {@link #isBound} speaks of is over. */
+    /** Sets the deadline to the time at which {@link #isBound} becomes false. */
     void restartWhenUnbound() {
         deadlineMillis = Math.max(heardMillis, startedMillis) + settings.electionTimeoutMillisMin();
     }
 
     /**
-     * The leader had nothing to say until now. It is given time to, but not more than that: who has woken this member may know that it is
-     * gone.
+     * Restarts the timer after quiescence, during which the leader was silent by design. The leader gets one election
+     * timeout to send a message, without the extra silence timeout, because the member that woke this one may know that
+     * the leader is gone.
      */
     void leaderMaySpeak(long nowMillis) {
         heardMillis = Math.max(heardMillis, nowMillis - settings.patienceMillis());
@@ -105,7 +113,7 @@ final class ElectionTimer {
         restart(nowMillis);
     }
 
-    /** There was one, and is none. */
+    /** Limits the wait to a normal election timeout after the leader has become unknown. */
     void leaderUnknown(long nowMillis) {
         long before = deadlineMillis;
         restart(nowMillis);
@@ -125,8 +133,9 @@ final class ElectionTimer {
     }
 
     /**
-     * §6.4.1: whoever has confirmed a leader votes for nobody for the shortest election timeout, whatever it learns meanwhile;
-     * and who has just started may have confirmed one before.
+     * Returns whether a read lease forbids voting (§6.4.1). A member that has confirmed a leader grants no vote for the
+     * minimum election timeout, regardless of what it learns meanwhile. The same applies after a start, because it may
+     * have confirmed a leader just before.
      */
     boolean isBound(long nowMillis) {
         return settings.readLeaseMillis() > 0

@@ -1,16 +1,16 @@
 package io.millrace.partition.raft;
 
 /**
- * One entry of a replicated log. Index and term together identify it and, by log matching (Raft §5.3), everything
- * before it.
+ * An entry of the replicated log. Its index and term identify it and, by the Log Matching Property (Raft §5.3), all
+ * earlier entries.
  *
- * @param index position in the log, from 1, without gaps
- * @param term the term of the leader that made it
+ * @param index the position in the log, starting at 1 and without gaps
+ * @param term the term of the leader that created the entry
  */
 public record Entry(long index, long term, EntryType type, Payload payload) {
     public Entry {
         if (index < 1 || term < 1) {
-            throw new IllegalArgumentException("an entry has index and term from 1, not " + index + " and " + term);
+            throw new IllegalArgumentException("index and term must be at least 1, but are " + index + " and " + term);
         }
     }
 

@@ -1,18 +1,21 @@
 package io.millrace.partition.raft;
 
-/** What an entry is for. The code is what the log and the wire carry: never renumber. */
+/** The type of an entry. The codes are part of the log format and the wire format, and must never change. */
 public enum EntryType {
-    /** Written by every new leader at the start of its term (Raft dissertation §6.4); carries nothing. */
+    /** An empty entry that every new leader appends at the start of its term (Raft dissertation §6.4). */
     NOOP(1),
-    /** A command of the replicated state machine. */
+    /** A command for the replicated state machine. */
     DATA(2),
-    /** The group's membership from here on ({@link MembershipCodec}). */
+    /** A new membership of the group, encoded by {@link MembershipCodec}. */
     CONFIGURATION(3),
-    /** The leader's decision on which entries before it may go; the owner of the log knows how to read it. */
+    /** The leader's decision to truncate the log prefix. The state machine defines the payload. */
     TRIM(4),
-    /** What the leader notes of records that come next in the log; their owner knows how to read it. Means nothing without them. */
+    /**
+     * Metadata that the leader computed for the records that follow in the log, and that is meaningless without them.
+     * The state machine defines the payload.
+     */
     DIGEST(5),
-    /** What time it is, by the leader's clock; the owner of the log knows what that is for. */
+    /** The current time on the leader's clock, for use by the state machine. */
     TIME(6);
 
     private static final EntryType LATEST = TIME;
@@ -27,15 +30,15 @@ public enum EntryType {
         return code;
     }
 
-    /** The largest there is. */
+    /** Returns the largest code in use. */
     public static byte codeMax() {
         return LATEST.code;
     }
 
     /**
-     * The type that has this code.
+     * Returns the type with the given code.
      *
-     * @throws IllegalArgumentException for a code that no type has
+     * @throws IllegalArgumentException if the code is unknown
      */
     public static EntryType ofCode(byte code) {
         return switch (code) {
@@ -45,7 +48,7 @@ public enum EntryType {
             case 4 -> TRIM;
             case 5 -> DIGEST;
             case 6 -> TIME;
-            default -> throw new IllegalArgumentException("no entry type has code " + code);
+            default -> throw new IllegalArgumentException("unknown entry type code " + code);
         };
     }
 }

@@ -7,15 +7,15 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * Reads that a follower has passed on to its leader. Their numbers on the wire begin at random in each life, so that an
- * answer to a question of an earlier one, which may be too old, is nobody's.
+ * The reads that a follower has forwarded to its leader. Request ids start at a random value after each restart, so
+ * that a stale response to a request from before the restart matches no read.
  */
 final class ForwardedReads {
     static final int READS_MAX = 1_000;
 
     private record Waiting(long readId, long sinceMillis) {}
 
-    /** In the order in which they were asked. */
+    /** The pending reads in request order. */
     private final Map<Long, Waiting> waiting = new LinkedHashMap<>();
 
     private final long patienceMillis;
@@ -30,26 +30,26 @@ final class ForwardedReads {
         return waiting.size() >= READS_MAX;
     }
 
-    /** How it is called on the wire. */
+    /** Adds a read and returns the request id to use on the wire. */
     long add(long readId, long nowMillis) {
         waiting.put(++lastWireId, new Waiting(readId, nowMillis));
         return lastWireId;
     }
 
-    /** The read that was asked under this number, if it still waits. */
+    /** Removes and returns the read with this request id, if it is still pending. */
     OptionalLong answered(long wireId) {
         Waiting read = waiting.remove(wireId);
         return read == null ? OptionalLong.empty() : OptionalLong.of(read.readId());
     }
 
-    /** When the oldest has waited long enough. */
+    /** Returns the time at which the oldest read times out. */
     long deadlineMillis() {
         return waiting.isEmpty()
                 ? Long.MAX_VALUE
                 : waiting.values().iterator().next().sinceMillis() + patienceMillis;
     }
 
-    /** Those that have waited long enough. */
+    /** Removes and returns the reads that have timed out. */
     List<Long> expire(long nowMillis) {
         List<Long> expired = new ArrayList<>();
         while (deadlineMillis() <= nowMillis) {
@@ -60,7 +60,7 @@ final class ForwardedReads {
         return expired;
     }
 
-    /** All of them: who was asked leads no more. */
+    /** Removes and returns all reads. Called when the leader changes. */
     List<Long> abandon() {
         List<Long> all = waiting.values().stream().map(Waiting::readId).toList();
         waiting.clear();

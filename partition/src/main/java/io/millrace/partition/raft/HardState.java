@@ -4,15 +4,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a member must never forget (Raft §5.2, "persistent state on all servers", less the log itself).
+ * The persistent state of a member, excluding the log (Raft §5.2, "persistent state on all servers").
  *
  * @param term the latest term seen
- * @param vote who got this member's vote in that term
- * @param incarnation of the member's disk; 0 for the first one of a founder of the group; of each further one {@link
- *     #nextIncarnation}, or random if the one before is not known
- * @param recovering this disk is not the member's first, or the member did not found the group: it may have promised what it
- *     does not know of, and has no vote until it knows of a committed configuration that names this incarnation
- * @param configurations what {@link ConfigurationHistory} knows, in its order
+ * @param vote the candidate that received this member's vote in that term
+ * @param incarnation identifies the member's disk; 0 for the original disk of a bootstrap member, and for each later
+ *     disk {@link #nextIncarnation}, or a random value if the previous incarnation is unknown
+ * @param recovering whether the member has replaced its disk or joined after bootstrap; it may then have lost earlier
+ *     votes and acknowledgments, and does not vote until it knows of a committed configuration with this incarnation
+ * @param configurations the configurations known to {@link ConfigurationHistory}, in its order
  */
 public record HardState(
         long term, Optional<NodeId> vote, long incarnation, boolean recovering, List<Configuration> configurations) {
@@ -27,20 +27,20 @@ public record HardState(
     }
 
     /**
-     * What a member begins with that has lost its disk, or part of it, or joins.
+     * Returns the initial state of a member that joins a group or has lost all or part of its disk.
      *
-     * @param term not earlier than that of the last entry in its log, if it still has one
-     * @param vote in that term, if that is known
-     * @param incarnation a new one, not 0
+     * @param term at least the term of the last entry in its log, if it still has one
+     * @param vote the vote in that term, if known
+     * @param incarnation a new, non-zero incarnation
      */
     public static HardState recovering(long term, Optional<NodeId> vote, long incarnation) {
         if (incarnation == 0) {
-            throw new IllegalArgumentException("0 is the incarnation of who has lost nothing");
+            throw new IllegalArgumentException("incarnation 0 is reserved for the original disk of a bootstrap member");
         }
         return new HardState(term, vote, incarnation, true, List.of());
     }
 
-    /** What follows an incarnation that is known. Never 0. */
+    /** Returns the incarnation that follows a known one. The result is never 0. */
     public static long nextIncarnation(long incarnation) {
         return incarnation == -1 ? 1 : incarnation + 1;
     }

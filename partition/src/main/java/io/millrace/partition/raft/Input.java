@@ -3,23 +3,23 @@ package io.millrace.partition.raft;
 import java.util.List;
 import java.util.Set;
 
-/** What may happen to a member: all that {@link RaftCore} ever reacts to. */
+/** An event or command for {@link RaftCore}. The core reacts to nothing else. */
 public sealed interface Input {
-    /** Time went on; due when {@link Output#deadlineMillis()} has come, harmless at any other time. */
+    /** A timer tick. It is required when {@link Output#deadlineMillis()} is reached, and harmless at any other time. */
     record TimePassed() implements Input {}
 
     record Received(Message message) implements Input {}
 
     /**
-     * Append these to the log. Only for a leader of that very term ({@link RaftCore#mayPropose}).
+     * Appends entries to the log. Valid only on the leader of exactly this term ({@link RaftCore#mayPropose}).
      *
-     * @param type of all of them: whatever the owner of the log writes
-     * @param payloads each becomes one entry, in order
+     * @param type the type of all entries; any type that the state machine defines
+     * @param payloads one payload per entry, in order
      */
     record Propose(long term, EntryType type, List<Payload> payloads) implements Input {
         public Propose {
             if (type == EntryType.NOOP || type == EntryType.CONFIGURATION) {
-                throw new IllegalArgumentException("entries of type " + type + " are not proposed");
+                throw new IllegalArgumentException("entries of type " + type + " cannot be proposed");
             }
             payloads = List.copyOf(payloads);
         }
@@ -30,83 +30,90 @@ public sealed interface Input {
     }
 
     /**
-     * The log is on disk up to the entry at this position.
+     * Reports that the log is on disk up to this position.
      *
-     * <p>The epoch tells a write that was cut off since from a later one at the same position:
+     * <p>The epoch distinguishes a write that has since been truncated from a later write at the same position:
      *
      * <pre>
-     *   append 7 of term 3, from its leader            epoch 0; is synced; the report waits in the mailbox
-     *   term 4: cut from 7, append 7 of term 4         epoch 1
-     *   term 5: cut from 7, append 7 of term 3 again   epoch 2; not yet synced
-     *   the report: "7 of term 3 is on disk"           true once, false now
+     * append 7 of term 3                                 epoch 0; flushed, but the report is still queued
+     * term 4: truncate from 7, append 7 of term 4        epoch 1
+     * term 5: truncate from 7, append 7 of term 3 again  epoch 2; not flushed yet
+     * the report "7 of term 3 is on disk" arrives        it is stale and must be ignored
      * </pre>
      *
-     * @param logEpoch what {@link RaftCore#logEpoch} was when the log was told to write that entry
+     * @param logEpoch the value of {@link RaftCore#logEpoch} when the write was issued
      */
     record Durable(long logEpoch, LogPosition position) implements Input {}
 
     /**
-     * What {@link Output.Replicate} asked for was read from the log and sent.
+     * Reports that the entries requested by {@link Output.Replicate} were read and sent.
      *
-     * @param term the term in which it was asked for
-     * @param lastIndex of the entries sent; {@code firstIndex - 1} if nothing could be read
+     * @param term the term of the request
+     * @param lastIndex the last index sent, or {@code firstIndex - 1} if nothing could be read
      */
     record Sent(NodeId to, long term, long firstIndex, long lastIndex, int sizeBytes) implements Input {}
 
     /**
-     * What {@link Output.SendSnapshot} asked for was read and sent, or could not be.
+     * Reports whether the chunk requested by {@link Output.SendSnapshot} was read and sent.
      *
-     * @param term the term in which it was asked for
+     * @param term the term of the request
      */
     record SnapshotSent(NodeId to, long term, boolean sent) implements Input {}
 
     /**
-     * The entries up to this one are not needed here any more. What of that is committed and on disk may go: see {@link
-     * Output#trimTo}.
+     * Requests truncation of the log prefix up to this index. Only entries that are committed and durable may be
+     * deleted; see {@link Output#trimTo}.
      */
     record Trim(long index) implements Input {}
 
-    /** The log begins after this position now, where {@link Output#trimTo} had allowed it to. */
+    /** Reports that the log now starts after this position, as permitted by {@link Output#trimTo}. */
     record Trimmed(LogPosition start) implements Input {}
 
-    /** Stand for election now (after a pre-vote), not only when the leader has been silent; and ask again soon who does not answer. */
+    /**
+     * Starts an election (with a pre-vote) without waiting for the election timeout, and retries quickly if peers do
+     * not respond.
+     */
     record Campaign() implements Input {}
 
     /**
-     * The failure detector has lost this member's node, or its process has ended. Who follows it waits for it no longer, asleep ({@link
-     * RaftCore#watched}) or awake; a leader goes to sleep without it, if there is a majority left.
+     * Reports that the failure detector considers a member's node unreachable, or that its process has ended. Its
+     * followers stop waiting for it, whether they are quiesced ({@link RaftCore#watched}) or not. A leader may quiesce
+     * without it as long as a majority remains.
      */
     record PeerUnreachable(NodeId node) implements Input {}
 
-    /** The failure detector has found this member's node again. */
+    /** Reports that the failure detector considers a member's node reachable again. */
     record PeerReachable(NodeId node) implements Input {}
 
     /**
-     * What must be applied before a read that is asked now is answered, so that it sees everything that was acknowledged
-     * before? On any member: a follower asks its leader. Answered by an {@link Output.ReadAnswer}, now or later.
+     * Requests the index that must be applied before a linearizable read can be served. Valid on any member; a follower
+     * forwards it to its leader. The result is an {@link Output.ReadAnswer} in this or a later output.
      *
-     * @param readId the shell's, given back in the answer; never used twice
+     * @param readId a unique id chosen by the shell and returned with the result
      */
     record ReadIndex(long readId) implements Input {}
 
-    /** This member ends while its node is well. No failure detector will tell the others, so a leader does it ({@link Message.Resigned}). */
+    /**
+     * Reports that this member is stopping while its node stays up. The failure detector will not notice that, so a
+     * leader notifies its followers ({@link Message.Resigned}).
+     */
     record Resign() implements Input {}
 
     /**
-     * Change the group's membership by one step. Only tests do; replicas use {@link Target} and {@link Learners}. Answered by
-     * {@link Answer.ChangeBegun} or {@link Answer.ChangeRefused}.
+     * Requests a single membership change. Used only by tests; replicas use {@link Target} and {@link Members}. The
+     * result is {@link Answer.ChangeBegun} or {@link Answer.ChangeRefused}.
      */
     record ChangeMembership(MembershipChange change) implements Input {}
 
-    /** Hand leadership over. Answered by {@link Answer.TransferBegun} or {@link Answer.TransferRefused}. */
+    /** Requests a leadership transfer. The result is {@link Answer.TransferBegun} or {@link Answer.TransferRefused}. */
     record TransferLeadership(NodeId target) implements Input {}
 
-    /** Part of this member's log cannot be read any more. May be said often. */
+    /** Reports that part of this member's log is unreadable. May be repeated. */
     record Damaged() implements Input {}
 
     /**
-     * This member's disk is in no state to lead: hand over, if it leads and there is somebody who can take over. May be said
-     * often; a leader tries it rarely.
+     * Reports that this member's disk is unfit for a leader. A leader transfers leadership if a suitable voter exists.
+     * May be repeated, because transfer attempts are rate-limited.
      */
     record StepAside() implements Input {}
 
@@ -125,10 +132,10 @@ public sealed interface Input {
     }
 
     /**
-     * These, and no others, are to be the members of the group, and vote: see {@link Relocation}. Said to all members, in any role;
-     * whoever leads acts on it, step by step, until it is so.
+     * Sets the target voters, which are to become the only members of the group; see {@link Relocation}. It is sent to
+     * all members in any role, and the current leader applies it one change at a time.
      *
-     * @param voters empty: whoever they are
+     * @param voters the target voters; empty keeps the current ones
      */
     record Target(Set<NodeId> voters) implements Input {
         public Target {

@@ -2,7 +2,7 @@ package io.millrace.partition.raft;
 
 import com.google.errorprone.annotations.FormatMethod;
 
-/** Checks that stay on in production: a member that finds its own rules broken must stop, not go on. */
+/** Assertions that stay enabled in production. A member that detects a violated invariant must stop. */
 final class Invariant {
     private Invariant() {}
 

@@ -12,15 +12,15 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member knows and does while it leads one term: how far the others are, what to send them, what a majority has,
- * and whether a majority is still there.
+ * The state of a leader during one term. It tracks each follower's progress, decides what to send, computes the index
+ * replicated on a majority, and checks that a quorum is still reachable.
  */
 final class Leadership {
     private final NodeId self;
     private final long term;
     private final RaftSettings settings;
     private final TermHistory log;
-    /** Sorted, so that what is sent has one order whatever the hash of an id is. */
+    /** Sorted, so that messages are emitted in a deterministic order. */
     private final TreeMap<NodeId, Progress> peers = new TreeMap<>();
 
     private final long noOpIndex;
@@ -29,9 +29,9 @@ final class Leadership {
 
     private @Nullable Transfer transfer;
     private final Succession succession;
-    /** What this leader itself has on disk is damaged. */
+    /** Whether this leader's own log is corrupt. */
     private boolean damaged;
-    /** There is a member that lacks what cannot be read here. */
+    /** Whether a member needs entries that this leader cannot read. */
     private boolean cannotServe;
 
     private final ReadIndexQueue reads;
@@ -69,12 +69,12 @@ final class Leadership {
         return peers;
     }
 
-    /** The first entry of this term, made by this leader. */
+    /** Returns the index of the no-op, which is the first entry of this term. */
     long noOpIndex() {
         return noOpIndex;
     }
 
-    /** Who leaves is told until {@link #farewell}. */
+    /** Applies a new membership. Removed members keep receiving messages until {@link #farewell}. */
     void changeMembership(Membership changed, long nowMillis) {
         membership = changed;
         reads.membershipChanged();
@@ -83,7 +83,7 @@ final class Leadership {
         }
     }
 
-    /** The change is committed: who had to go hears so once, and then nothing more. */
+    /** Sends removed members a final heartbeat and drops them. Called when the change is committed. */
     void farewell(long nowMillis, long commitIndex, Output.Builder out) {
         NavigableSet<NodeId> staying = others(membership);
         peers.forEach((peer, progress) -> {
@@ -107,19 +107,19 @@ final class Leadership {
         return silent ? Optional.of(TransferRefusal.SILENT) : Optional.empty();
     }
 
-    /** To be called again and again: hands over if its own disk is in the way of the group. */
+    /** Starts a leadership transfer if this leader's disk is slow or corrupt. Called periodically. */
     void tendSuccession(long nowMillis, long commitIndex, long durableIndex, Output.Builder out) {
         boolean isSlow = succession.isDiskTooSlow(nowMillis, commitIndex, durableIndex);
         if (damaged) {
             handOverTo(succession.soundHeir(nowMillis, commitIndex, voting()), nowMillis, out);
         }
-        // If there is nobody whose log is sound: two can give a third together what neither has alone.
+        // Even if no voter has an intact log, two corrupt members may together have all entries that a third one needs.
         if (isSlow || cannotServe) {
             stepAside(nowMillis, commitIndex, out);
         }
     }
 
-    /** Hands over, if there is somebody to whom, and not too soon. */
+    /** Starts a leadership transfer if a suitable voter exists and the cooldown has passed. */
     void stepAside(long nowMillis, long commitIndex, Output.Builder out) {
         handOverTo(succession.heir(nowMillis, commitIndex, voting()), nowMillis, out);
     }
@@ -136,7 +136,7 @@ final class Leadership {
         return voting;
     }
 
-    /** The own log is damaged: this leader can give others no more than the rest of it. */
+    /** Records that this leader's log is corrupt, so it can replicate only the intact parts. */
     void damaged() {
         damaged = true;
     }
@@ -145,7 +145,7 @@ final class Leadership {
         return damaged;
     }
 
-    /** Nothing could be read of what a member lacks. */
+    /** Records that the entries a member needs could not be read. */
     void couldNotRead() {
         cannotServe = damaged;
     }
@@ -166,7 +166,10 @@ final class Leadership {
         }
     }
 
-    /** Once the target has everything, it is its turn. Said again with each of its answers: the message may be lost. */
+    /**
+     * Sends {@code TimeoutNow} once the transfer target has the whole log. It is resent on every response, because it
+     * may be lost.
+     */
     void handOver(Output.Builder out) {
         Progress progress = transfer == null ? null : peers.get(transfer.target());
         if (transfer != null && progress != null && progress.matchIndex() == log.lastIndex()) {
@@ -175,7 +178,10 @@ final class Leadership {
         }
     }
 
-    /** Who has lost its vote leaves its place to the voter that has most (§4.2.2 leaves it to the election timeout). */
+    /**
+     * Sends {@code TimeoutNow} to the most up-to-date voter when this leader is no longer a voter. In §4.2.2, the group
+     * waits for an election timeout instead.
+     */
     void abdicate(Output.Builder out) {
         peers.entrySet().stream()
                 .filter(peer -> counts(peer.getKey(), peer.getValue()))
@@ -188,14 +194,14 @@ final class Leadership {
     }
 
     /**
-     * Whether what this member says counts for majorities: not if it is not who the configuration means, since a member
-     * that lost its disk may have promised something else to a later leader, and have forgotten it.
+     * Returns whether a member counts toward a quorum. It must be a voter with the incarnation named in the
+     * configuration, because a member that lost its disk may have forgotten a promise to a later leader.
      */
     boolean counts(NodeId peer, Progress progress) {
         return membership.isVoter(peer) && progress.incarnation() == membership.incarnationOf(peer);
     }
 
-    /** Decides what becomes of the members. */
+    /** Returns the planner for membership changes. */
     DueChanges changes() {
         return changes;
     }
@@ -208,12 +214,15 @@ final class Leadership {
         return changes.next(membership, damaged, nowMillis);
     }
 
-    /** Whether something is due, or will be when a member has caught up. */
+    /** Returns whether a membership change is pending, or will be once a member has caught up. */
     boolean awaitsChange(long nowMillis) {
         return changes.isAwaited(membership, damaged, nowMillis);
     }
 
-    /** Hands over, if it stands in the way of those that shall be the members; now and then, for the other need not succeed. */
+    /**
+     * Transfers leadership to a target voter if this leader is the last voter to be removed. Attempts are repeated with
+     * a backoff, because a transfer can fail.
+     */
     void makeWay(long nowMillis, long commitIndex, Output.Builder out) {
         if (transfer == null) {
             changes.heirs(membership, nowMillis).ifPresent(wanted -> {
@@ -224,7 +233,7 @@ final class Leadership {
         }
     }
 
-    /** Asks for the entries that each member lacks and may be sent now. */
+    /** Requests a read of the entries that each member lacks, as far as flow control allows. */
     void replicate(Output.Builder out) {
         peers.forEach((peer, progress) -> replicateTo(peer, progress, out));
     }
@@ -248,7 +257,7 @@ final class Leadership {
         return progress.nextIndex() <= log.start().index();
     }
 
-    /** What it needs next is trimmed away: instead, what stands for that. */
+    /** Sends a snapshot chunk to a member whose next entry is before the start of the log. */
     private void sendSnapshot(NodeId peer, Progress progress, Output.Builder out) {
         if (progress.maySendSnapshot()) {
             progress.readStarted();
@@ -256,13 +265,16 @@ final class Leadership {
         }
     }
 
-    /** The log starts later: who was to get what is gone gets the snapshot, and who was getting one, another. */
+    /**
+     * Handles a prefix truncation. Members that need deleted entries get the new snapshot, and transfers of the old one
+     * restart.
+     */
     void logTrimmed(Output.Builder out) {
         peers.values().forEach(Progress::beginSnapshot);
         replicate(out);
     }
 
-    /** Heartbeats, and news of the commit index, to those for whom they are due. */
+    /** Sends the heartbeats and commit index updates that are due. */
     void heartbeats(long nowMillis, long commitIndex, Output.Builder out) {
         peers.forEach((peer, progress) -> {
             if (nowMillis >= progress.heartbeatDueMillis(settings)) {
@@ -277,8 +289,9 @@ final class Leadership {
     }
 
     /**
-     * Whether each member but those has, as its own recent word says, everything, and nothing more is about to be sent to anybody:
-     * a read of the log that ends later would wake its receiver, who would find its leader silent.
+     * Returns whether every member except the absent ones has recently responded and has the whole log, and no log read
+     * is in progress. A read that completed after quiescing would wake its recipient, which would then find its leader
+     * silent.
      */
     boolean allHaveEverythingBut(Set<NodeId> absent, long nowMillis) {
         for (Map.Entry<NodeId, Progress> peer : peers.entrySet()) {
@@ -293,7 +306,7 @@ final class Leadership {
         return true;
     }
 
-    /** Whether this member lacks something, as far as is known; one that is none lacks nothing. */
+    /** Returns whether the member is known to lack entries. Returns false for a node that is not a member. */
     boolean lacksSomething(NodeId member) {
         Progress progress = peers.get(member);
         return progress != null && progress.matchIndex() != log.lastIndex();
@@ -305,7 +318,7 @@ final class Leadership {
         }
     }
 
-    /** After sleep, during which nobody had to speak: everybody is given the time to. */
+    /** Resets the quorum check and the members' timeouts after quiescence, during which no messages were expected. */
     void wakeUp(long nowMillis) {
         quorumCheckMillis = nowMillis + settings.electionTimeoutMillisMax();
         peers.values().forEach(progress -> progress.isGivenTime(nowMillis));
@@ -326,7 +339,10 @@ final class Leadership {
         peers.values().forEach(progress -> progress.commitAdvanced(nowMillis));
     }
 
-    /** Answered at once, by {@link #advanceReads}, or when this leadership ends, by {@link #abandonReads}. */
+    /**
+     * Adds a read. It completes immediately, later in {@link #advanceReads}, or in {@link #abandonReads} when the
+     * leader steps down.
+     */
     void ask(ReadIndexQueue.Read read, long nowMillis, long commitIndex, Output.Builder out) {
         if (reads.add(read)) {
             advanceReads(nowMillis, commitIndex, out);
@@ -340,7 +356,10 @@ final class Leadership {
         advanceReads(nowMillis, commitIndex, out);
     }
 
-    /** Does for the reads what can be done now: nothing before it is known what earlier leaders had committed. */
+    /**
+     * Makes progress on pending reads. Does nothing until an entry of this term is committed, because the commit index
+     * may be stale until then.
+     */
     void advanceReads(long nowMillis, long commitIndex, Output.Builder out) {
         if (reads.isEmpty() || log.termAt(commitIndex) != term) {
             return;
@@ -356,7 +375,7 @@ final class Leadership {
             if (reads.beginRound(commitIndex, nowMillis)) {
                 probe(out);
             }
-        } while (reads.isRoundOpen() && isConfirmed()); // by this member alone
+        } while (reads.isRoundOpen() && isConfirmed()); // a single voter confirms its own round
     }
 
     private boolean isConfirmed() {
@@ -397,7 +416,7 @@ final class Leadership {
         }
     }
 
-    /** The index that a majority of voters has on disk. */
+    /** Returns the highest index that a majority of the voters has on disk. */
     long majorityMatch(long ownDurableIndex) {
         return Quorum.reachedByMajority(
                 membership.voters(), voter -> voter.equals(self) ? ownDurableIndex : matchIndexOf(voter));
@@ -431,9 +450,9 @@ final class Leadership {
     }
 
     /**
-     * Check-quorum (§6.2): looked at once an election timeout.
+     * Runs the check-quorum test (§6.2), at most once per election timeout.
      *
-     * @return whether it was due and no majority of voters was heard of for as long as their silence is borne
+     * @return true if the test ran and no majority of voters has responded within the maximum silence time
      */
     boolean hasLostQuorum(long nowMillis) {
         if (nowMillis < quorumCheckMillis) {

@@ -1,13 +1,10 @@
 package io.millrace.partition.raft;
 
-/**
- * A place in a replicated log: the index of an entry and the term in which it was made. {@link #ZERO} stands before
- * the first entry of a log that was never trimmed.
- */
+/** The index and term of an entry in the replicated log. {@link #ZERO} is the position before the very first entry. */
 public record LogPosition(long index, long term) {
     public static final LogPosition ZERO = new LogPosition(0, 0);
 
-    /** Raft §5.4.1: the later term wins; in the same term, the longer log. */
+    /** Compares logs as in Raft §5.4.1: the later term is more up to date, and within a term the higher index. */
     public boolean isAtLeastAsUpToDateAs(LogPosition other) {
         return term > other.term || (term == other.term && index >= other.index);
     }

@@ -4,30 +4,34 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a member knows of its own log: what is in it, on its disk, in agreement with its leader's, and committed, and which
- * memberships it says.
+ * The core's view of the local log: which entries exist, are durable, match the leader's log and are committed, and
+ * which configurations they define.
  *
  * <pre>
- *   start ≤ commitIndex ≤ lastIndex
- *   start ≤ verifiedIndex ≤ lastIndex
- *   durableIndex ≤ lastIndex
+ * start ≤ commitIndex ≤ lastIndex
+ * start ≤ verifiedIndex ≤ lastIndex
+ * durableIndex ≤ lastIndex
  * </pre>
  *
- * <p>Between the moment when a snapshot takes the place of the log and that when this is on disk, a crash brings back the log
- * as it was. So {@code durableIndex} is 0 then: nothing of this log is on disk, not even where it starts.
+ * <p>After a snapshot has replaced the log and until that is durable, a crash restores the old log.
+ * {@code durableIndex} is 0 during that time, because not even the start of the new log is on disk.
  */
 final class MemberLog {
     private final TermHistory terms;
     private final ConfigurationHistory configurations;
     private long commitIndex;
-    /** The log is on our disk up to here. */
+    /** The highest index that is on the local disk. */
     private long durableIndex;
-    /** How often the log was cut or replaced since this object was made. */
+    /** The number of times the log was truncated from the end or replaced since this object was created. */
     private long epoch;
-    /** The log agrees with that of the leader of this term up to here; for its leader: all of it. */
+    /** The highest index known to match the log of the current leader. On the leader, this is the last index. */
     private long verifiedIndex;
 
-    /** @param noted configurations that {@link HardState} had */
+    /**
+     * Creates the view of a recovered log.
+     *
+     * @param noted the configurations stored in {@link HardState}
+     */
     MemberLog(TermHistory terms, Configuration atStart, List<Configuration> noted) {
         this.terms = terms;
         this.configurations = new ConfigurationHistory(atStart, noted, terms);
@@ -36,7 +40,7 @@ final class MemberLog {
         this.durableIndex = terms.lastIndex();
     }
 
-    // ---------------------------------------------------------------------------------------------- what others see
+    // Queries
 
     TermHistory terms() {
         return terms;
@@ -74,28 +78,29 @@ final class MemberLog {
         return verifiedIndex;
     }
 
-    /** What a leader may count on. */
+    /** Returns the highest index that may be acknowledged to the leader. */
     long acknowledgedIndex() {
         return Math.min(durableIndex, verifiedIndex);
     }
 
-    /** Whether all of it is committed, and on disk. */
+    /** Returns whether all entries are committed and durable. */
     boolean isSettled() {
         return commitIndex == lastIndex() && durableIndex == lastIndex();
     }
 
-    /** Whether it agrees with a leader's up to this position, which that one has. */
+    /** Returns whether this log matches a leader's log up to the given position of that log. */
     boolean agreesAt(LogPosition theirs) {
         checkAgreesWithCommitted(theirs);
-        return theirs.index() <= commitIndex // whatever we still keep of it
+        return theirs.index() <= commitIndex // committed entries match, even if they have been deleted here
                 || terms.contains(theirs);
     }
 
     /**
-     * For a leader: where a member's log may agree with this one that has rejected what comes after {@code rejectedIndex}.
+     * Returns the highest index at which a follower's log may match this leader's, after the follower has rejected an
+     * append.
      *
-     * @param hint the member's last position that may
-     * @return if that is nowhere in this log, even its start, an index before it
+     * @param hint the follower's last position that may match
+     * @return an index before the start of this log if no position in it can match
      */
     long mayAgreeUpTo(long rejectedIndex, LogPosition hint) {
         boolean nowhere = rejectedIndex == start().index() || hint.index() < start().index();
@@ -108,16 +113,16 @@ final class MemberLog {
         if (theirs.index() <= commitIndex && theirs.index() >= start().index()) {
             Invariant.check(
                     terms.contains(theirs),
-                    "committed entry %s has term %s, a leader says %s",
+                    "committed entry %s has term %s, but a leader sent term %s",
                     theirs.index(),
                     terms.termAt(theirs.index()),
                     theirs.term());
         }
     }
 
-    // -------------------------------------------------------------------------------------------- how it goes forward
+    // Appending and committing
 
-    /** An entry of this member, as a leader. */
+    /** Appends an entry that this member created as the leader. */
     void appendOwn(Entry entry) {
         terms.append(entry);
         verifiedIndex = entry.index();
@@ -127,9 +132,9 @@ final class MemberLog {
     }
 
     /**
-     * §3.5: what agrees stays; from the first entry that differs on, the leader's word replaces ours.
+     * Appends a leader's entries (§3.5). Matching entries are kept, and the log is truncated from the first conflict.
      *
-     * @return whether one of them is a configuration, which is to be noted
+     * @return whether a configuration was appended, in which case the configurations must be persisted
      */
     boolean appendMissing(List<Entry> entries, Output.Builder out) {
         List<Entry> missing = new ArrayList<>();
@@ -159,8 +164,8 @@ final class MemberLog {
     }
 
     private void truncateFrom(long index, Output.Builder out) {
-        Invariant.check(index > commitIndex, "committed entry %s of %s to be cut", index, commitIndex);
-        Invariant.check(index > verifiedIndex, "the leader contradicts itself at %s", index);
+        Invariant.check(index > commitIndex, "cannot truncate committed entry %s; the commit index is %s", index, commitIndex);
+        Invariant.check(index > verifiedIndex, "the leader sent conflicting entries at index %s", index);
         terms.truncateFrom(index);
         configurations.truncateFrom(index);
         durableIndex = Math.min(durableIndex, index - 1);
@@ -168,22 +173,23 @@ final class MemberLog {
         out.truncateFrom(index);
     }
 
-    /** The leader of this term has the same up to here. */
+    /** Records that the log matches the current leader's up to this index. */
     void verified(long index) {
         verifiedIndex = Math.max(verifiedIndex, index);
     }
 
     /**
-     * Another leader, or none. What is committed agrees with its log as well, unless a majority has lost that (decision 013): then this member must not say that
-     * it has what the leader has in its place.
+     * Resets the verified index when the leader changes. It does not stay at the commit index, because a majority may
+     * have lost committed entries (decision 013). This member must then not acknowledge the entries that the new leader
+     * has in their place.
      */
     void nothingVerified() {
         verifiedIndex = start().index();
     }
 
-    /** @return whether that is news */
+    /** Records that the log is on disk up to this position, and returns whether the durable index advanced. */
     boolean isDurable(LogPosition position) {
-        Invariant.check(terms.contains(position), "%s is said to be on disk and is not in the log", position);
+        Invariant.check(terms.contains(position), "%s is reported as durable but is not in the log", position);
         configurations.cutsAreDurable();
         if (position.index() <= durableIndex) {
             return false;
@@ -199,40 +205,43 @@ final class MemberLog {
         }
     }
 
-    /** @return whether {@link ConfigurationHistory#noted} has changed */
+    /** Discards obsolete configurations, and returns whether {@link ConfigurationHistory#noted} has changed. */
     boolean settleConfigurations() {
         return configurations.settle(Math.min(commitIndex, durableIndex));
     }
 
-    // ------------------------------------------------------------------------------------------------ how it goes away
+    // Prefix truncation and snapshots
 
-    /** How much of the beginning may go: what is committed and here on disk, and no more than is asked for. */
+    /**
+     * Returns how far the prefix may be truncated: up to the given index, but only entries that are committed and
+     * durable.
+     */
     long trimmableTo(long index) {
         return Math.min(index, Math.min(commitIndex, durableIndex));
     }
 
     /**
-     * The entries up to {@code newStart} are gone.
+     * Records that the entries up to {@code newStart} have been deleted.
      *
-     * @return whether that is news: a snapshot that goes further may have replaced them since
+     * @return whether the start moved; false if a later snapshot has been installed in the meantime
      */
     boolean trimmed(LogPosition newStart) {
         if (newStart.index() <= start().index()) {
             return false;
         }
-        Invariant.check(newStart.index() <= commitIndex, "the log is trimmed to %s, beyond its commit", newStart);
+        Invariant.check(newStart.index() <= commitIndex, "the log prefix was truncated to %s, beyond the commit index", newStart);
         terms.trimTo(newStart);
         verified(newStart.index());
         return true;
     }
 
     /**
-     * A snapshot takes the place of all of it. The log must not have the snapshot's position, which is committed: then it has
-     * nothing that is committed after it either, and what it has before, the snapshot stands for.
+     * Replaces the whole log with a snapshot. The log must not contain the snapshot's position. Because that position
+     * is committed, the log then has no committed entries after it, and the snapshot covers everything before it.
      */
     void install(Snapshot snapshot, Output.Builder out) {
         LogPosition position = snapshot.position();
-        Invariant.check(!agreesAt(position), "a log that has %s is to be dropped for its snapshot", position);
+        Invariant.check(!agreesAt(position), "cannot install the snapshot at %s, because the log already matches it", position);
         terms.restartAt(position);
         configurations.restartAt(snapshot.configuration());
         commitIndex = position.index();

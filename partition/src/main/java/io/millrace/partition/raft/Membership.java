@@ -9,20 +9,22 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Who takes part in a group. Voters elect and make up the quorum; all others are learners, who receive the log and count
- * for nothing. Immutable.
+ * The members of a group. Voters take part in elections and form the quorum. All other members are learners, which only
+ * receive the log. Immutable.
  */
 public final class Membership {
     public enum Standing {
         VOTER,
         LEARNER,
-        /** A learner that was a voter until it lost its disk, and will be one again when it has caught up. */
+        /** A former voter that lost its disk. It is a learner until it has caught up, and is then promoted again. */
         RETURNING
     }
 
     /**
-     * @param incarnation which one of the lives of this member's disk counts: 0 for the first, a random number for each
-     *     that began because the one before was lost
+     * The type and incarnation of a member.
+     *
+     * @param incarnation the incarnation of the member's disk that is recognized; 0 for the first disk, and a new value
+     *     after each loss
      */
     public record Member(Standing standing, long incarnation) {}
 
@@ -33,7 +35,9 @@ public final class Membership {
     private final NavigableSet<NodeId> learners;
 
     /**
-     * @throws IllegalArgumentException if nobody votes
+     * Creates a membership.
+     *
+     * @throws IllegalArgumentException if there is no voter
      */
     public Membership(Map<NodeId, Member> members) {
         this.members = Collections.unmodifiableNavigableMap(new TreeMap<>(members));
@@ -73,12 +77,12 @@ public final class Membership {
         return voters;
     }
 
-    /** All that do not vote. */
+    /** Returns all members that are not voters. */
     public NavigableSet<NodeId> learners() {
         return learners;
     }
 
-    /** The number of voters that make a majority. */
+    /** Returns the number of voters that form a majority. */
     public int quorum() {
         return voters.size() / 2 + 1;
     }
@@ -96,7 +100,7 @@ public final class Membership {
         return member != null && member.standing() == standing;
     }
 
-    /** 0 for a node that is no member. */
+    /** Returns the incarnation of a member, or 0 if the node is not a member. */
     public long incarnationOf(NodeId node) {
         Member member = members.get(node);
         return member == null ? FIRST_INCARNATION : member.incarnation();
@@ -112,7 +116,7 @@ public final class Membership {
         return members.hashCode();
     }
 
-    /** For example {@code 1, 2, 3 returning #5f, 4 learner}. */
+    /** Returns a text such as {@code 1, 2, 3 returning #5f, 4 learner}. */
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder();

@@ -3,17 +3,17 @@ package io.millrace.partition.raft;
 import io.millrace.partition.raft.Membership.Standing;
 import java.util.Optional;
 
-/** A change of one member, so that majorities before and after it always share a voter (§4.1). */
+/** A change of a single member, which guarantees that the old and the new majorities overlap (§4.1). */
 public sealed interface MembershipChange {
     NodeId node();
 
-    /** Why this cannot be done to that membership, ever; empty if it can. */
+    /** Returns why this change can never be applied to the given membership, or empty if it can. */
     Optional<ChangeRefusal> refusal(Membership before);
 
-    /** What it makes of a membership that does not refuse it. */
+    /** Returns the resulting membership. The change must be valid for the given one. */
     Membership applyTo(Membership before);
 
-    /** A newcomer receives the log, without a vote (§4.2.1). */
+    /** Adds a member that receives the log but does not vote (§4.2.1). */
     record AddLearner(NodeId node) implements MembershipChange {
         @Override
         public Optional<ChangeRefusal> refusal(Membership before) {
@@ -26,7 +26,7 @@ public sealed interface MembershipChange {
         }
     }
 
-    /** A learner that has caught up votes from now on. */
+    /** Promotes a learner that has caught up to voter. */
     record Promote(NodeId node) implements MembershipChange {
         @Override
         public Optional<ChangeRefusal> refusal(Membership before) {
@@ -41,7 +41,7 @@ public sealed interface MembershipChange {
         }
     }
 
-    /** A voter stays as a learner. */
+    /** Demotes a voter to learner. */
     record Demote(NodeId node) implements MembershipChange {
         @Override
         public Optional<ChangeRefusal> refusal(Membership before) {
@@ -71,8 +71,8 @@ public sealed interface MembershipChange {
     }
 
     /**
-     * A member came back without what it had on its disk, or is allowed to give that up because it is damaged. It loses its
-     * vote, and is known by its new incarnation from now on. Only leaders think of this.
+     * Records a new incarnation for a member that has lost its disk or may discard its corrupt log. The member loses
+     * its vote until it is promoted again. Only the leader itself initiates this change.
      */
     record Readmit(NodeId node, long incarnation) implements MembershipChange {
         @Override

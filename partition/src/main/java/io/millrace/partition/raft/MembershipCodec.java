@@ -5,9 +5,10 @@ import io.millrace.partition.raft.Membership.Standing;
 import java.util.TreeMap;
 
 /**
- * The bytes of a {@link Membership} in a {@link EntryType#CONFIGURATION} entry, and wherever else it must last: version (1
- * byte), number of members (4), then for each, rising, its id (4), standing (1: voter, 2: learner, 3: returning) and
- * incarnation (8). Big endian.
+ * The encoding of a {@link Membership}, used in {@link EntryType#CONFIGURATION} entries and wherever else it is
+ * persisted. The format is big-endian: the version (1 byte) and the member count (4), followed by each member in
+ * ascending id order. A member is its id (4), its type (1; voter = 1, learner = 2, returning = 3) and its incarnation
+ * (8).
  */
 public final class MembershipCodec {
     private static final byte VERSION = 1;
@@ -31,7 +32,9 @@ public final class MembershipCodec {
     }
 
     /**
-     * @throws IllegalArgumentException if these are not the bytes of a membership
+     * Decodes a membership.
+     *
+     * @throws IllegalArgumentException if the payload is not a valid encoding
      */
     public static Membership decode(Payload payload) {
         byte[] bytes = payload.toByteArray();
@@ -40,7 +43,7 @@ public final class MembershipCodec {
         }
         long count = get(bytes, 1, 4);
         if (bytes.length != HEAD_BYTES + count * MEMBER_BYTES) {
-            throw new IllegalArgumentException(count + " members in " + payload);
+            throw new IllegalArgumentException("member count " + count + " does not match the payload size: " + payload);
         }
         TreeMap<NodeId, Member> members = new TreeMap<>();
         for (int at = HEAD_BYTES; at < bytes.length; at += MEMBER_BYTES) {
@@ -63,7 +66,7 @@ public final class MembershipCodec {
             case 1 -> Standing.VOTER;
             case 2 -> Standing.LEARNER;
             case 3 -> Standing.RETURNING;
-            default -> throw new IllegalArgumentException("no standing has code " + code);
+            default -> throw new IllegalArgumentException("unknown member type code " + code);
         };
     }
 

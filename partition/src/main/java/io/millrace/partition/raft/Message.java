@@ -3,29 +3,35 @@ package io.millrace.partition.raft;
 import java.util.List;
 
 /**
- * What members of a group say to each other. Messages may be lost, delayed, doubled and reordered; every one carries
- * what makes a late one harmless.
+ * A message between the members of a group. Messages may be lost, delayed, duplicated and reordered. Each carries
+ * enough information for a stale copy to be harmless.
  */
 public sealed interface Message {
     NodeId from();
 
     NodeId to();
 
-    /** The sender's term; in a pre-vote exchange, the term that the election would have. */
+    /** Returns the sender's term or, in a pre-vote exchange, the term of the proposed election. */
     long term();
 
-    /** Would you vote for me? Asked before a term is begun, so that a member cut off does not disturb (§9.6). */
+    /**
+     * Asks whether the receiver would grant a vote. It is sent before starting a new term, so that a partitioned member
+     * cannot disrupt the group (§9.6).
+     */
     record PreVoteRequest(NodeId from, NodeId to, long term, LogPosition lastPosition) implements Message {}
 
     /**
-     * @param term if granted, the term asked about; if not, the voter's own term
+     * The response to a pre-vote request.
+     *
+     * @param term the requested term if granted, and otherwise the voter's own term
      */
     record PreVoteResponse(NodeId from, NodeId to, long term, boolean granted) implements Message {}
 
     /**
      * RequestVote (§3.4).
      *
-     * @param byTransfer the leader has asked for this election: that it is heard is no reason to refuse
+     * @param byTransfer whether the leader requested this election, in which case voters respond even though they have
+     *     a live leader
      */
     record VoteRequest(NodeId from, NodeId to, long term, LogPosition lastPosition, boolean byTransfer)
             implements Message {
@@ -34,17 +40,17 @@ public sealed interface Message {
         }
     }
 
-    /** The leader hands over: stand for election now (§3.10). */
+    /** Instructs the target of a leadership transfer to start an election immediately (§3.10). */
     record TimeoutNow(NodeId from, NodeId to, long term) implements Message {}
 
     record VoteResponse(NodeId from, NodeId to, long term, boolean granted) implements Message {}
 
     /**
-     * AppendEntries (§3.5); without entries, a heartbeat.
+     * AppendEntries (§3.5). Without entries, it is a heartbeat.
      *
-     * @param previous where the entries begin: the receiver must have exactly this position in its log
-     * @param entries contiguous, the first at {@code previous.index() + 1}
-     * @param commitIndex the leader's
+     * @param previous the position before the entries, which the receiver's log must contain
+     * @param entries contiguous entries starting at {@code previous.index() + 1}
+     * @param commitIndex the leader's commit index
      */
     record AppendRequest(NodeId from, NodeId to, long term, LogPosition previous, List<Entry> entries, long commitIndex)
             implements Message {
@@ -58,8 +64,9 @@ public sealed interface Message {
     }
 
     /**
-     * The last heartbeat for now: nothing comes after {@code last}, all members have it, and it is committed. Whoever finds
-     * the same sleeps, and does not take the silence that follows for a leader's death; see {@link Quiescence}.
+     * The final heartbeat before quiescence. It states that {@code last} is the end of the log, is committed, and is
+     * replicated. A follower in the same state quiesces and does not treat the following silence as a leader failure;
+     * see {@link Quiescence}.
      */
     record Quiesce(NodeId from, NodeId to, long term, LogPosition last) implements Message {
         AppendRequest asHeartbeat() {
@@ -68,37 +75,37 @@ public sealed interface Message {
     }
 
     /**
-     * Do I still lead? Asked on behalf of reads (§6.4); for the receiver, a heartbeat.
+     * Asks a voter to confirm the sender's leadership for pending reads (§6.4). It also serves as a heartbeat.
      *
-     * @param round of this leader, in this term
+     * @param round the number of the confirmation round within this term
      */
     record LeadershipProbe(NodeId from, NodeId to, long term, long round) implements Message {}
 
     /**
-     * When this was asked, the sender knew of no term later than this one.
+     * Confirms that the sender knew of no later term when it received the probe.
      *
-     * @param incarnation of the sender ({@link HardState#incarnation})
+     * @param incarnation the sender's incarnation ({@link HardState#incarnation})
      */
     record LeadershipConfirmed(NodeId from, NodeId to, long term, long round, long incarnation) implements Message {}
 
     /**
-     * Part of the sender's log is damaged: may it give that log up, and get another from the leader? Asked again and again; the
-     * answer is a configuration that names the sender's next incarnation.
+     * Asks the leader for permission to discard the sender's corrupt log and replicate it again. It is repeated until
+     * the leader approves with a configuration that names the sender's next incarnation.
      *
-     * @param incarnation of the sender ({@link HardState#incarnation})
+     * @param incarnation the sender's incarnation ({@link HardState#incarnation})
      */
     record RebuildRequest(NodeId from, NodeId to, long term, long incarnation) implements Message {}
 
-    /** A follower's question on behalf of a read. */
+    /** A follower's request for a read index. */
     record ReadIndexRequest(NodeId from, NodeId to, long term, long readId) implements Message {}
 
     record ReadIndexResponse(NodeId from, NodeId to, long term, long readId, ReadOutcome outcome) implements Message {}
 
     /**
-     * The receiver's log agrees with the leader's up to {@code matchIndex}, and is on disk up to there.
+     * Acknowledges that the follower's log matches the leader's and is on disk up to {@code matchIndex}.
      *
-     * @param incarnation of the receiver ({@link HardState#incarnation})
-     * @param remembers whether the receiver would vote ({@link RaftCore#remembers})
+     * @param incarnation the follower's incarnation ({@link HardState#incarnation})
+     * @param remembers whether the follower is not recovering and would therefore vote ({@link HardState#recovering()})
      */
     record AppendAccepted(NodeId from, NodeId to, long term, long matchIndex, long incarnation, boolean remembers)
             implements Message {
@@ -111,33 +118,37 @@ public sealed interface Message {
         }
     }
 
-    /** The sender leads no more, and ends: not in the dissertation, where its followers wait for their election timeout. */
+    /**
+     * Announces that the leader has stepped down and is stopping. This is an extension to the dissertation, in which
+     * followers wait for their election timeout.
+     */
     record Resigned(NodeId from, NodeId to, long term) implements Message {}
 
     /**
-     * InstallSnapshot (§5.1), to a member that needs what is before the leader's log: a piece of the snapshot that stands for
-     * it.
+     * InstallSnapshot (§5.1). Carries one snapshot chunk to a member that needs entries before the start of the
+     * leader's log.
      *
-     * @param offset of the piece in the bytes of the whole
-     * @param piece empty, behind the last byte: do you have it all?
+     * @param offset the position of the chunk in the encoded snapshot
+     * @param piece the chunk; an empty chunk at the end asks whether the transfer is complete
      */
     record InstallSnapshot(NodeId from, NodeId to, long term, SnapshotId snapshot, int offset, Payload piece)
             implements Message {}
 
     /**
-     * The receiver has so much of the snapshot, from its beginning, in memory.
+     * Reports how many leading bytes of the snapshot the follower has in memory.
      *
-     * @param incarnation of the receiver ({@link HardState#incarnation})
+     * @param incarnation the follower's incarnation ({@link HardState#incarnation})
      */
     record SnapshotReceived(NodeId from, NodeId to, long term, SnapshotId snapshot, int bytes, long incarnation)
             implements Message {}
 
     /**
-     * The receiver has nothing, or something else, at {@code previousIndex}.
+     * Reports that the follower has no entry, or a conflicting one, at {@code previousIndex}.
      *
-     * @param hint the receiver's last position at or before {@code previousIndex} in a term not later than the one
-     *     asked for: nothing after it can match, so the leader skips a whole conflicting term at once (§5.3, fast back-off)
-     * @param incarnation of the receiver ({@link HardState#incarnation})
+     * @param hint the follower's last position at or before {@code previousIndex} whose term is not later than the
+     *     requested one; nothing after it can match, so the leader skips a whole conflicting term at once (§5.3, fast
+     *     back-off)
+     * @param incarnation the follower's incarnation ({@link HardState#incarnation})
      */
     record AppendRejected(NodeId from, NodeId to, long term, long previousIndex, LogPosition hint, long incarnation)
             implements Message {

@@ -1,6 +1,6 @@
 package io.millrace.partition.raft;
 
-/** A member of a Raft group; in Millrace, the id of the broker that holds the replica. */
+/** The id of a member of a Raft group. In Millrace, it is the id of the broker that hosts the replica. */
 public record NodeId(int value) implements Comparable<NodeId> {
     @Override
     public int compareTo(NodeId other) {

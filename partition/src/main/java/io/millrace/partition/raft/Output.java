@@ -6,22 +6,24 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * What must be done after a step, in this order: {@link #hardState} is made durable; then everything else. The log
- * change may run while messages are sent: only {@link Input.Durable} makes it count.
+ * The actions that the shell must perform after a step. {@link #hardState} must be durable before anything else
+ * happens. Log writes may run concurrently with sending messages, because they count only after {@link Input.Durable}.
  *
- * @param hardState to be on disk before anything below happens
- * @param install drop the whole log; it begins anew after this snapshot. Nothing else comes with it but messages
- * @param truncateFrom cut this entry and all after it, before {@link #append}
- * @param append write at the end of the log, in order
- * @param messages to send
- * @param replicate entries to read and send
- * @param sendSnapshot pieces of the snapshot before the log to read and send
- * @param trimTo the log may be trimmed up to here, in the state machine's good time: then step with {@link Input.Trimmed}
- * @param committed the commit index moved here
- * @param reads questions that are answered now
- * @param roleChange role, term or leader are new
- * @param answer to what was asked with this input
- * @param deadlineMillis when to step with {@link Input.TimePassed} at the latest; {@link Long#MAX_VALUE}: never
+ * @param hardState the state to persist before any other action
+ * @param install a snapshot that replaces the whole log; only messages accompany it
+ * @param truncateFrom the index from which to truncate the log, before {@link #append}
+ * @param append the entries to append, in order
+ * @param messages the messages to send
+ * @param replicate the entries to read and send
+ * @param sendSnapshot the snapshot chunks to read and send
+ * @param trimTo the index up to which the log prefix may be truncated at any later time; report the result with
+ *     {@link Input.Trimmed}
+ * @param committed the new commit index
+ * @param reads the results of read index requests
+ * @param roleChange present if the role, term or leader has changed
+ * @param answer the result of the command in this step's input
+ * @param deadlineMillis the latest time for the next {@link Input.TimePassed}, or {@link Long#MAX_VALUE} if none is
+ *     needed
  */
 public record Output(
         Optional<HardState> hardState,
@@ -39,30 +41,33 @@ public record Output(
         long deadlineMillis) {
 
     /**
-     * Read entries from {@code firstIndex} to at most {@code lastIndex} and {@code maxBytes} (at least one entry), send
-     * them to {@code to} as an {@link Message.AppendRequest} made by {@link RaftCore#appendRequest}, then step with
-     * {@link Input.Sent}. One at a time is asked for each member.
+     * A request to read entries and send them to {@code to}. Read from {@code firstIndex} up to {@code lastIndex} and
+     * {@code maxBytes}, but at least one entry. Build the {@link Message.AppendRequest} with
+     * {@link RaftCore#appendRequest}, and then step with {@link Input.Sent}. At most one request per member is
+     * outstanding.
      */
     public record Replicate(
             NodeId to, long term, LogPosition previous, long firstIndex, long lastIndex, int maxBytes) {}
 
     /**
-     * Read the snapshot at {@code position}, where the log begins, send a piece of it to {@code to} as a {@link
-     * Message.InstallSnapshot} made by {@link RaftCore#installSnapshot}, then step with {@link Input.SnapshotSent}. One
-     * read, of this or of entries, is asked for at a time for each member.
+     * A request to send {@code to} a chunk of the snapshot at {@code position}, the start of the log. Build the
+     * {@link Message.InstallSnapshot} with {@link RaftCore#installSnapshot}, and then step with
+     * {@link Input.SnapshotSent}. At most one read of a snapshot or of entries is outstanding per member.
      */
     public record SendSnapshot(NodeId to, long term, LogPosition position, int offset) {}
 
-    /** Of {@link Input.ReadIndex}. */
+    /** The result of an {@link Input.ReadIndex}. */
     public record ReadAnswer(long readId, ReadOutcome outcome) {}
 
     /**
-     * @param leader of {@code term}, as far as this member knows
-     * @param lastIndex the end of the log at that moment; for a new leader, the index of its no-op
+     * A change of role, term or leader.
+     *
+     * @param leader the leader of {@code term}, if known
+     * @param lastIndex the last index at the time of the change; for a new leader, the index of its no-op
      */
     public record RoleChange(Role role, long term, Optional<NodeId> leader, long lastIndex) {}
 
-    /** Collects one step's output. */
+    /** Collects the output of one step. */
     static final class Builder {
         private Optional<HardState> hardState = Optional.empty();
         private Optional<Snapshot> install = Optional.empty();

@@ -4,10 +4,10 @@ import java.util.Arrays;
 import java.util.HexFormat;
 
 /**
- * Immutable bytes that consensus carries and never looks into.
+ * Immutable bytes that are opaque to Raft.
  *
- * <p>A payload is a window on an array: making one copies nothing, so whoever hands an array over must not write to it
- * afterwards. Equality is by content.
+ * <p>A payload is a view of an array and does not copy it, so the caller must not modify the array afterwards. Equality
+ * is by content.
  */
 public final class Payload {
     public static final Payload EMPTY = new Payload(new byte[0], 0, 0);
@@ -22,15 +22,15 @@ public final class Payload {
         this.length = length;
     }
 
-    /** The whole array, not copied. */
+    /** Wraps the whole array without copying. */
     public static Payload wrap(byte[] array) {
         return array.length == 0 ? EMPTY : new Payload(array, 0, array.length);
     }
 
     /**
-     * {@code length} bytes of the array from {@code offset}, not copied.
+     * Wraps {@code length} bytes of the array, starting at {@code offset}, without copying.
      *
-     * @throws IndexOutOfBoundsException if the window is not inside the array
+     * @throws IndexOutOfBoundsException if the range is not inside the array
      */
     public static Payload wrap(byte[] array, int offset, int length) {
         java.util.Objects.checkFromIndexSize(offset, length, array.length);
@@ -38,9 +38,9 @@ public final class Payload {
     }
 
     /**
-     * Part of it, not copied.
+     * Returns a part of this payload without copying.
      *
-     * @throws IndexOutOfBoundsException if that is not inside
+     * @throws IndexOutOfBoundsException if the range is not inside this payload
      */
     public Payload slice(int from, int sizeBytes) {
         java.util.Objects.checkFromIndexSize(from, sizeBytes, length);
@@ -51,7 +51,10 @@ public final class Payload {
         return length;
     }
 
-    /** The array behind this window, to be read only, from {@link #arrayOffset()} for {@link #sizeBytes()} bytes. */
+    /**
+     * Returns the backing array, which must not be modified. The payload is the {@link #sizeBytes()} bytes at
+     * {@link #arrayOffset()}.
+     */
     public byte[] array() {
         return array;
     }
@@ -60,7 +63,7 @@ public final class Payload {
         return offset;
     }
 
-    /** A copy of the bytes. */
+    /** Returns a copy of the bytes. */
     public byte[] toByteArray() {
         return Arrays.copyOfRange(array, offset, offset + length);
     }

@@ -4,13 +4,13 @@ import java.util.ArrayDeque;
 import java.util.OptionalLong;
 
 /**
- * What a leader knows of one other member's log.
+ * A leader's view of the replication progress of one follower.
  *
- * <p>Probing, the leader looks for the place where the logs agree, one message at a time; replicating, it sends ahead of
- * the answers within a window. Reads of entries to be sent are asked for one at a time.
+ * <p>While probing, the leader sends one message at a time to find where the logs match. While replicating, it
+ * pipelines messages within an in-flight window. At most one log read per follower is in progress.
  */
 final class Progress {
-    /** So many denials in a row are no late messages. */
+    /** The number of consecutive rejections of acknowledged entries after which they no longer count as stale. */
     private static final int DENIALS_BELIEVED = 3;
 
     private record Sent(long lastIndex, int sizeBytes) {}
@@ -21,12 +21,12 @@ final class Progress {
     private boolean probeUnanswered;
     private boolean reading;
 
-    /** Of the snapshot at the start of the log, as far as the member needs it, it has so much. */
+    /** The number of bytes of the current snapshot that the follower has received, if it needs the snapshot. */
     private int snapshotBytes;
 
     private boolean snapshotUnanswered;
 
-    /** The member's log agrees with ours and is on its disk up to here. */
+    /** The highest index that matches our log and is on the follower's disk. */
     private long matchIndex;
     /** The next entry to send. */
     private long nextIndex;
@@ -34,27 +34,27 @@ final class Progress {
     private static final long NEVER_MILLIS = Long.MIN_VALUE / 2;
     private static final long NOT_WAITING_MILLIS = Long.MAX_VALUE / 2;
 
-    /** How often in a row it has denied what it had confirmed. */
+    /** The number of consecutive rejections of entries that the follower had already acknowledged. */
     private int denials;
 
-    /** Since when it is waited for: since it was heard, or was given time to speak. */
+    /** The start of the current wait for a response: the time of the last response, or of the last timeout reset. */
     private long lastHeardMillis;
 
     private long lastSpokeMillis = NEVER_MILLIS;
     private long lastSentMillis = NEVER_MILLIS;
     private long lastHeartbeatMillis = NEVER_MILLIS;
-    /** Since when there is something that the member was not told. */
+    /** The time since which a commit index update has been waiting to be sent. */
     private long newsSinceMillis = NOT_WAITING_MILLIS;
 
-    /** Which of the member's lives all of this is about. */
+    /** The incarnation of the follower that this progress refers to. */
     private long incarnation;
-    /** That life was heard of, and not only read of in a configuration. */
+    /** Whether that incarnation has responded, as opposed to being known only from a configuration. */
     private boolean hasSpoken;
 
-    /** It asks to be rebuilt. */
+    /** Whether the follower has requested a rebuild. */
     private boolean damaged;
 
-    /** It knows all that it ever promised, as it said last, and so would vote. */
+    /** Whether the follower last reported that it is not recovering and would therefore vote. */
     private boolean remembers;
 
     private final CatchUp catchUp = new CatchUp();
@@ -71,11 +71,11 @@ final class Progress {
     }
 
     /**
-     * An answer of this incarnation came. If it is a new one, the member has lost what it had, and what we know of it is
-     * void, within the term as well.
+     * Checks the incarnation of a response. A new incarnation means that the follower has lost its disk, so its
+     * progress is reset, even within a term.
      *
-     * @return whether to listen: not to what a life before said, unless it goes on because it does not know yet that it may give
-     *     up its disk
+     * @return whether to process the response; false for an earlier incarnation, unless that one is still running
+     *     because it has not yet learned that its rebuild was approved
      */
     boolean isSpokenToBy(long speaker) {
         if (speaker == incarnation) {
@@ -132,7 +132,7 @@ final class Progress {
         return probing;
     }
 
-    /** Whether entries were asked for that are not sent yet. */
+    /** Returns whether a log read for this follower is in progress. */
     boolean isReading() {
         return reading;
     }
@@ -154,20 +154,20 @@ final class Progress {
         lastSpokeMillis = nowMillis;
     }
 
-    /** Nobody had to speak until now: it counts as heard of, until it has had the time to. */
+    /** Restarts the wait for a response after quiescence, during which none was expected. */
     void isGivenTime(long nowMillis) {
         lastHeardMillis = nowMillis;
     }
 
-    /** Since it spoke itself; empty if this leader has never heard of it. */
-    OptionalLong silentMillis(long nowMillis) {
+    /** Returns the time since the last response, or empty if this leader has never received one. */
+    OptionalLong sinceLastResponseMillis(long nowMillis) {
         return lastSpokeMillis == NEVER_MILLIS ? OptionalLong.empty() : OptionalLong.of(nowMillis - lastSpokeMillis);
     }
 
     /**
-     * When a message without entries is due. Entries keep a follower from standing for election as well, but it answers
-     * them only once they are on its disk: while it is silent, heartbeats go on beside them, or a slow disk under load
-     * would look like a lost quorum.
+     * Returns when the next heartbeat is due. Entries also reset the follower's election timer, but it acknowledges
+     * them only once they are on disk. Heartbeats therefore continue alongside entries while the follower is silent.
+     * Otherwise a slow disk under load would look like a lost quorum.
      */
     long heartbeatDueMillis(RaftSettings settings) {
         long answeredMillis = Math.max(lastHeardMillis, lastHeartbeatMillis);
@@ -176,15 +176,16 @@ final class Progress {
                 newsSinceMillis + settings.commitNoticeMillis());
     }
 
-    /** Entries, or a heartbeat, are on their way; both carry the commit index. */
+    /** Records that entries or a heartbeat were sent. Both carry the commit index. */
     void sentAnything(long nowMillis) {
         lastSentMillis = nowMillis;
         newsSinceMillis = NOT_WAITING_MILLIS;
     }
 
     /**
-     * A heartbeat probes too, so an answer that was lost does not stop us for good: the answer to this one lets entries go again. Neither they
-     * nor a snapshot are repeated to who is silent, since each copy would wait in memory for a connection that takes nothing.
+     * Records a heartbeat. A heartbeat also acts as a probe, and its response resumes replication after a lost
+     * response. Entries and snapshot chunks are not resent to a silent follower, because each copy would stay in memory
+     * behind a blocked connection.
      */
     void heartbeatSent(long nowMillis, RaftSettings settings) {
         sentAnything(nowMillis);
@@ -196,7 +197,7 @@ final class Progress {
         newsSinceMillis = Math.min(newsSinceMillis, nowMillis);
     }
 
-    /** Whether entries up to {@code lastIndex} may be asked for now. */
+    /** Returns whether a read of entries up to {@code lastIndex} may start now. */
     boolean mayRead(long lastIndex, RaftSettings settings) {
         if (reading || nextIndex > lastIndex) {
             return false;
@@ -210,11 +211,14 @@ final class Progress {
         reading = true;
     }
 
-    /** Entries from {@code firstIndex} were read and sent; {@code lastIndex < firstIndex}: there was nothing to read. */
+    /**
+     * Records that entries from {@code firstIndex} were read and sent. {@code lastIndex < firstIndex} means that
+     * nothing was read.
+     */
     void readFinished(long firstIndex, long lastIndex, int sizeBytes) {
         reading = false;
         if (firstIndex != nextIndex || lastIndex < firstIndex) {
-            return; // the place was corrected while the read ran, or nothing could be read: the next heartbeat tells
+            return; // nextIndex changed during the read, or nothing was read; the next heartbeat resumes replication
         }
         if (probing) {
             probeUnanswered = true;
@@ -237,11 +241,13 @@ final class Progress {
     }
 
     /**
-     * The member has nothing that matches at {@code previousIndex}. If it has said otherwise, that is an old answer, coming late; or it
-     * has lost what it had, as a member may whose log is not forced before it answers.
+     * Handles a rejection at {@code previousIndex}. If the follower has already acknowledged that index, either the
+     * rejection is stale or the follower has lost entries, which is possible when its flush policy acknowledges before
+     * the fsync.
      *
-     * @param retryFrom the first entry after the last place that may match; before the log's own, if nothing in it does
-     * @return whether that was news: answers to older questions are not
+     * @param retryFrom the index after the last position that may match; before the start of the log if no position in
+     *     it can match
+     * @return whether the progress changed; false for a stale rejection
      */
     boolean rejected(long previousIndex, long retryFrom) {
         boolean denied = previousIndex <= matchIndex;
@@ -261,15 +267,18 @@ final class Progress {
         return true;
     }
 
-    // ------------------------------------------------------------------------ if the member needs what the log lacks
+    // Snapshot transfer
 
-    /** From its first byte; the member says if it has some of it already. */
+    /** Restarts the snapshot transfer at offset 0. The follower reports if it already has a part. */
     void beginSnapshot() {
         snapshotBytes = 0;
         snapshotUnanswered = false;
     }
 
-    /** One piece at a time is on its way; one that was lost is sent again after the next heartbeat. */
+    /**
+     * Returns whether a chunk may be sent. One chunk is in flight at a time, and a lost one is resent after the next
+     * heartbeat.
+     */
     boolean maySendSnapshot() {
         return !reading && !snapshotUnanswered;
     }
@@ -278,15 +287,15 @@ final class Progress {
         return snapshotBytes;
     }
 
-    /** What was asked for was read, and sent if it could be. */
+    /** Records that a snapshot read has finished, and whether a chunk was sent. */
     void snapshotRead(boolean sent) {
         reading = false;
         snapshotUnanswered |= sent;
     }
 
     /**
-     * If it has all, what comes next is that it accepts what follows. That, and what brings it no further, is looked at again
-     * after the next heartbeat.
+     * Records the follower's snapshot progress. If it has the whole snapshot or made no progress, the transfer pauses
+     * until the next heartbeat. After a complete transfer, the follower's next message is an append acknowledgment.
      */
     void snapshotReceived(int bytes, int sizeBytes) {
         snapshotUnanswered = bytes >= sizeBytes || bytes <= snapshotBytes;

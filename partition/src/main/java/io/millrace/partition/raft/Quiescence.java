@@ -1,28 +1,29 @@
 package io.millrace.partition.raft;
 
 /**
- * Whether a member sleeps. A group in which everybody has everything, and knows it to be committed, falls silent: its leader
- * says so with a last heartbeat ({@link Message.Quiesce}), and from then on nobody sends, and nobody holds a timer. Instead of
- * the silence, which tells nothing any more, the shell's failure detector watches the nodes ({@link Input.PeerUnreachable}).
+ * The quiescence state of a member. An idle group quiesces when all members have the whole log and know that it is
+ * committed. The leader sends a final heartbeat ({@link Message.Quiesce}), after which no member sends messages or runs
+ * a timer. The shell's failure detector then replaces heartbeat timeouts ({@link Input.PeerUnreachable}).
  *
- * <p>Sleep is never needed for safety: a member asleep keeps every rule of one awake. What could go wrong is that nobody gets
- * up although there is no leader. Therefore:
+ * <p>Quiescence does not affect safety, because a quiesced member follows all the usual rules. The risk is liveness: a
+ * group without a leader must wake up. These cases are covered:
  *
  * <pre>
- *   the last heartbeat is lost           that member stays awake, asks for votes, and its question wakes the leader, who speaks
- *   a follower restarts                  it starts awake, with a timer: the same
- *   it has no vote: a learner, or one    it asks all the same, and gets none; the leader speaks, and finds what it lacks
- *   that has lost its disk
- *   the leader restarts                  it asks for votes; who sleeps under it grants them at once: it leads no more
- *   the leader dies, or is cut off       its node becomes unreachable: its followers get up and elect
- *   a follower dies, or is cut off       nothing, as long as a majority is left: if it comes back, it lacks nothing, or it asks
- *   too many of them                     their nodes become unreachable: the leader gets up, and looks whether it has a quorum
- *   unreachable only from some           those ask for votes; that wakes the others, who wait for the leader to speak first
+ * the final heartbeat is lost       that member times out; its pre-vote wakes the leader, which sends heartbeats
+ * a follower restarts               it starts with a timer and proceeds in the same way
+ * a learner or recovering member    it sends pre-vote requests although it cannot win; they wake the leader,
+ * times out                         which finds out what the member lacks
+ * the leader restarts               it requests votes, and its quiesced followers grant them immediately
+ * the leader is unreachable         the failure detector wakes its followers, which hold an election
+ * a follower is unreachable         nothing happens while a majority remains; when the follower returns, it
+ *                                   is either up to date or sends a pre-vote
+ * a majority is unreachable         the failure detector wakes the leader, which checks its quorum
+ * only some lose the leader         their pre-votes wake the others, which wait for the leader first
  * </pre>
  *
- * <p>A group may fall asleep although a member lacks something whose node cannot be reached; its leader gets up when that node
- * is back. Otherwise the loss of one broker of many would keep all groups awake that it was in. (CockroachDB's quiescence and
- * TiKV's hibernation work alike.)
+ * <p>A group may quiesce while an unreachable member is behind. The leader wakes when that node returns. Otherwise the
+ * loss of one broker would keep all of its groups awake. CockroachDB's quiescence and TiKV's hibernation work
+ * similarly.
  */
 final class Quiescence {
     private final long afterMillis;
@@ -38,7 +39,7 @@ final class Quiescence {
         return asleep;
     }
 
-    /** Whether nothing has happened for so long that the group may sleep. */
+    /** Returns whether the group has been idle long enough to quiesce. */
     boolean isDue(long nowMillis) {
         return afterMillis != RaftSettings.NEVER && nowMillis >= awakeUntilMillis;
     }
@@ -48,24 +49,24 @@ final class Quiescence {
     }
 
     /**
-     * Something happens, but nothing is written: awake for a short time at least. When a broker dies or starts, thousands of groups elect, or are
-     * asked who leads: what they cost is how long they stay awake for it.
+     * Keeps the member awake for a short time after activity that writes nothing. When a broker stops or starts,
+     * thousands of groups hold elections or handle pre-votes, and their cost depends on how long they stay awake.
      */
     void stir(long nowMillis) {
         asleep = false;
         awakeUntilMillis = Math.max(awakeUntilMillis, nowMillis + afterMillis / 5);
     }
 
-    /** Something is written, so more of it may come. */
+    /** Keeps the member awake for the full idle time after a write, because more writes are likely. */
     void use(long nowMillis) {
         asleep = false;
         awakeUntilMillis = nowMillis + afterMillis;
     }
 
     /**
-     * Whether a sleeping member must get up for this. Not for answers, which come late or twice and ask for nothing, not for
-     * the heartbeat that sends it to sleep, and not for its own disk; and not for who is no member any more, and does not know
-     * it. What the failure detector says is not for this class to judge.
+     * Returns whether an input wakes a quiesced member. Responses do not, because they may be late or duplicated and
+     * require no action. Neither do {@code Quiesce} messages, local disk events, or messages from a removed member. The
+     * caller decides about failure detector reports.
      */
     static boolean wakes(Input input, boolean leads, Membership membership) {
         if (input instanceof Input.Received received) {

@@ -5,7 +5,7 @@ import java.util.Collection;
 import java.util.Set;
 import java.util.function.ToLongFunction;
 
-/** Arithmetic of majorities. */
+/** Majority calculations. */
 final class Quorum {
     private Quorum() {}
 
@@ -14,7 +14,7 @@ final class Quorum {
         return count > of.size() / 2;
     }
 
-    /** The largest value that a majority of the voters has reached or passed (§3.6, etcd's {@code CommittedIndex}). */
+    /** Returns the largest value that a majority of the voters has reached (§3.6, etcd's {@code CommittedIndex}). */
     static long reachedByMajority(Set<NodeId> voters, ToLongFunction<NodeId> value) {
         long[] values = new long[voters.size()];
         int i = 0;

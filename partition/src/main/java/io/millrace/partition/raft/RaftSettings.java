@@ -12,10 +12,11 @@ package io.millrace.partition.raft;
  * @param appendBytesMax entries in one message, unless a single entry is larger
  * @param inflightBytesMax nothing more is sent to a member that has not answered for this much
  * @param inflightMessagesMax the same, as messages
- * @param readLeaseMillis for so long after a leader has asked a majority whether it leads, it answers reads without asking
- *     again; 0: it always asks. Needs clocks that run at about the same speed and never stand still
- * @param patienceMillis how much longer a follower waits for a leader that it knows, and a leader for its followers, while the shell
- *     does not say that their process has ended ({@link Input.PeerUnreachable}): where a machine is busy, silence is no proof
+ * @param readLeaseMillis for so long after a leader has asked a majority whether it leads, it answers reads without
+ *     asking again; 0: it always asks. Needs clocks that run at about the same speed and never stand still
+ * @param patienceMillis how much longer a follower waits for a leader that it knows, and a leader for its followers,
+ *     while the shell does not say that their process has ended ({@link Input.PeerUnreachable}): where a machine is
+ *     busy, silence is no proof
  * @param quiesceAfterMillis a group to which nothing happens for this long falls asleep; {@link #NEVER}: it stays awake
  */
 public record RaftSettings(
@@ -31,7 +32,10 @@ public record RaftSettings(
         long patienceMillis) {
     public static final long NEVER = Long.MAX_VALUE;
 
-    /** Longer than a failure detector needs: a group that was in use when its leader died elects after its own timeouts. */
+    /**
+     * Longer than the failure detector needs, so that a group that was active when its leader died elects a new one
+     * through its own timeouts.
+     */
     private static final long QUIESCE_AFTER_MILLIS_DEFAULT = 5_000;
 
     public static final RaftSettings DEFAULT = new RaftSettings(100, 500, 1_000, 10, 1 << 20, 8 << 20, 64);
@@ -40,19 +44,17 @@ public record RaftSettings(
         if (heartbeatMillis < 1
                 || electionTimeoutMillisMin <= heartbeatMillis
                 || electionTimeoutMillisMax < electionTimeoutMillisMin) {
-            throw new IllegalArgumentException("heartbeat < election timeout minimum <= maximum does not hold: "
-                    + heartbeatMillis + ", " + electionTimeoutMillisMin + ", " + electionTimeoutMillisMax);
+            throw new IllegalArgumentException("expected heartbeat < minimum election timeout <= maximum election timeout, but they are " + heartbeatMillis + ", " + electionTimeoutMillisMin + " and " + electionTimeoutMillisMax + " ms");
         }
         if (commitNoticeMillis < 0 || appendBytesMax < 1 || inflightBytesMax < 1 || inflightMessagesMax < 1) {
             throw new IllegalArgumentException("limits must be positive");
         }
         if (quiesceAfterMillis < 0 || patienceMillis < 0) {
             throw new IllegalArgumentException(
-                    "times cannot be negative: " + quiesceAfterMillis + ", " + patienceMillis);
+                    "the quiescence delay and the leader silence timeout must not be negative, but they are " + quiesceAfterMillis + " and " + patienceMillis + " ms");
         }
         if (readLeaseMillis < 0 || readLeaseMillis > electionTimeoutMillisMin - electionTimeoutMillisMin / 10) {
-            throw new IllegalArgumentException("a lease of " + readLeaseMillis
-                    + " ms is not at least a tenth less than the shortest election timeout");
+            throw new IllegalArgumentException("the read lease of " + readLeaseMillis + " ms must be between 0 and 90% of the minimum election timeout");
         }
     }
 
@@ -77,12 +79,18 @@ public record RaftSettings(
                 0);
     }
 
-    /** Who is silent for longer counts as lost, though nobody has seen its process end. */
+    /**
+     * Returns how long a member may be silent before it is considered failed, without any report that its process has
+     * ended.
+     */
     public long silenceMillisMax() {
         return electionTimeoutMillisMax + patienceMillis;
     }
 
-    /** For so long a leader that is cut off may go on believing that it leads, if its process runs: the others may have elected at once. */
+    /**
+     * Returns how long a partitioned but running leader may still consider itself the leader. The others may have
+     * elected a new one immediately.
+     */
     public long deposedMillisMax() {
         return silenceMillisMax() + electionTimeoutMillisMin;
     }

@@ -7,10 +7,10 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 
 /**
- * A member as it stands now, for people and for the controller.
+ * A snapshot of a member's status, for operators and the controller.
  *
- * @param logStart the position before the first entry that is kept
- * @param peers on a leader, what it knows of each other member; else empty
+ * @param logStart the position before the first retained entry
+ * @param peers the progress of the other members on a leader, and otherwise empty
  */
 public record RaftStatus(
         NodeId self,
@@ -28,9 +28,12 @@ public record RaftStatus(
     }
 
     /**
-     * @param probing whether the leader still looks for where the logs agree
-     * @param silentMillis since the last answer; empty if this leader has had none
-     * @param awaitedMillis for how long an answer is awaited: since the last one, or since the leader was elected or got up
+     * A leader's view of another member.
+     *
+     * @param probing whether the leader is still searching for the position where the logs match
+     * @param sinceLastResponseMillis the time since the last response, or empty if this leader has received none
+     * @param responseWaitMillis the time since the last response, the leader's election or the end of quiescence, whichever
+     *     is latest
      */
     public record Peer(
             boolean voter,
@@ -38,8 +41,8 @@ public record RaftStatus(
             long nextIndex,
             boolean probing,
             long inflightBytes,
-            OptionalLong silentMillis,
-            long awaitedMillis) {
+            OptionalLong sinceLastResponseMillis,
+            long responseWaitMillis) {
         static Peer of(Progress progress, boolean voter, long nowMillis) {
             return new Peer(
                     voter,
@@ -47,7 +50,7 @@ public record RaftStatus(
                     progress.nextIndex(),
                     progress.isProbing(),
                     progress.inflightBytes(),
-                    progress.silentMillis(nowMillis),
+                    progress.sinceLastResponseMillis(nowMillis),
                     nowMillis - progress.lastHeardMillis());
         }
     }

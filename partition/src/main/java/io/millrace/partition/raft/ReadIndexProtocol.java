@@ -86,7 +86,7 @@ final class ReadIndexProtocol {
     }
 
     void expireForwardedReads() {
-        refuse(forwarded.expire(state.nowMillis()), ReadOutcome.Reason.NO_ANSWER);
+        refuse(forwarded.expire(state.nowMillis()), ReadOutcome.Reason.NO_RESPONSE);
     }
 
     /** Fails all forwarded reads, after a change of role, term or leader. */

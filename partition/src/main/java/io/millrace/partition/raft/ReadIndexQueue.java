@@ -7,26 +7,32 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Reads that wait at a leader until it is sure that it led when they were asked (§6.4): a round of questions to the voters
- * goes out, and when a majority has answered in this term, no later leader can have committed anything before the round
- * began. Everything asked while a round is under way shares the next one.
+ * The reads that wait on a leader until it has confirmed its leadership (ReadIndex, §6.4). The leader sends a round of
+ * probes to the voters. Once a majority has responded in this term, no later leader can have committed anything before
+ * the round started. All reads that arrive during a round share the next one.
  *
  * <pre>
- *   read a   read b   read c                         a sees what was committed when round 1 began
- *     |--- round 1 ---|  (b was asked later: a newer leader may have committed something between)
- *                     |--- round 2, for b and c ---|
+ * read a   read b   read c
+ * |------- round 1 -------|------- round 2 -------|
  * </pre>
  *
- * <p>With a lease (§6.4.1) a round that a majority answered vouches for the reads of some time to come. It counts from the
- * moment when the round <em>began</em>, on this member's clock, because each voter refuses votes for the shortest election
- * timeout from when it <em>heard</em> the question, which is later; and each read compares with a clock that was looked at
- * after it was asked. So a process that was paused finds its lease expired. A clock that stands still while others go on, as
- * that of a suspended machine may, breaks this: the lease is off by default.
+ * <p>Read a sees what was committed when round 1 started. Reads b and c need round 2, because a newer leader may have
+ * committed entries between the start of round 1 and their arrival.
+ *
+ * <p>With a lease (§6.4.1), a confirmed round also covers later reads for some time. The lease counts from the
+ * <em>start</em> of the round on this member's clock. Each voter refuses votes for the minimum election timeout from
+ * when it <em>received</em> the probe, which is later. Each read is checked against a clock reading taken after it
+ * arrived, so a process that was paused finds its lease expired. A clock that stops while others continue, as on a
+ * suspended machine, breaks this guarantee. Leases are therefore disabled by default.
  */
 final class ReadIndexQueue {
     static final int READS_MAX = 10_000;
 
-    /** @param from who asked: this member, or a follower on whose behalf it is answered */
+    /**
+     * A pending read.
+     *
+     * @param from the requesting member: this one, or a follower that forwarded the read
+     */
     record Read(NodeId from, long id) {}
 
     private static final long NEVER_MILLIS = Long.MIN_VALUE / 2;
@@ -49,7 +55,7 @@ final class ReadIndexQueue {
         return waiting.isEmpty() && asking.isEmpty();
     }
 
-    /** Whether there was room. */
+    /** Adds a read, and returns false if the queue is full. */
     boolean add(Read read) {
         if (waiting.size() + asking.size() >= READS_MAX) {
             return false;
@@ -58,12 +64,12 @@ final class ReadIndexQueue {
         return true;
     }
 
-    /** Whether reads may be answered now without a round. */
+    /** Returns whether reads may be served now without a confirmation round. */
     boolean hasLease(long nowMillis) {
         return nowMillis < leaseEndMillis;
     }
 
-    /** Those that are answered by the lease. */
+    /** Removes and returns the waiting reads, so that they can be served under the lease. */
     List<Read> takeWaiting() {
         List<Read> taken = List.copyOf(waiting);
         waiting.clear();
@@ -78,15 +84,15 @@ final class ReadIndexQueue {
         return round;
     }
 
-    /** What the reads of this round may see: what was committed when it began. */
+    /** Returns the read index of the current round, which is the commit index at its start. */
     long roundIndex() {
         return roundIndex;
     }
 
     /**
-     * Begins one for all that wait, unless one is under way.
+     * Starts a round for all waiting reads, unless a round is in progress.
      *
-     * @return whether questions are to be sent
+     * @return whether probes must be sent
      */
     boolean beginRound(long commitIndex, long nowMillis) {
         if (isRoundOpen() || waiting.isEmpty()) {
@@ -106,13 +112,16 @@ final class ReadIndexQueue {
         sentMillis = nowMillis;
     }
 
-    /** For good: voters were asked to forget their promise (§3.10). */
+    /**
+     * Disables the lease for the rest of the term, because a leadership transfer releases the voters from their promise
+     * (§3.10).
+     */
     void leaseIsOver() {
         leaseMillis = 0;
         leaseEndMillis = NEVER_MILLIS;
     }
 
-    /** Majorities are others now: what was answered so far, and the lease, count no more. */
+    /** Invalidates the lease and the confirmations received so far, because the majorities have changed. */
     void membershipChanged() {
         leaseEndMillis = NEVER_MILLIS;
         if (isRoundOpen()) {
@@ -122,7 +131,7 @@ final class ReadIndexQueue {
         }
     }
 
-    /** This voter still took us for the leader when it was asked in that round. */
+    /** Records that a voter confirmed this member's leadership in the given round. */
     void answered(NodeId voter, long inRound) {
         if (inRound == round) {
             answered.add(voter);
@@ -133,7 +142,7 @@ final class ReadIndexQueue {
         return answered;
     }
 
-    /** When those who have not answered are to be asked again. */
+    /** Returns when to resend the probe to voters that have not responded. */
     long resendMillis(RaftSettings settings) {
         return isRoundOpen() ? sentMillis + settings.heartbeatMillis() : Long.MAX_VALUE;
     }
@@ -142,7 +151,7 @@ final class ReadIndexQueue {
         sentMillis = nowMillis;
     }
 
-    /** A majority has answered. */
+    /** Ends the round after a majority has confirmed it, and returns its reads. */
     List<Read> endRound() {
         if (leaseMillis > 0) {
             leaseEndMillis = Math.max(leaseEndMillis, beganMillis + leaseMillis);
@@ -152,7 +161,7 @@ final class ReadIndexQueue {
         return done;
     }
 
-    /** All there are, for this member leads no more. */
+    /** Removes and returns all reads. Called when the leader steps down. */
     List<Read> abandon() {
         List<Read> all = new ArrayList<>(asking);
         all.addAll(waiting);

@@ -1,24 +1,25 @@
 package io.millrace.partition.raft;
 
-/** What becomes of an {@link Input.ReadIndex}. */
+/** The outcome of an {@link Input.ReadIndex}. */
 public sealed interface ReadOutcome {
     /**
-     * Whoever has applied everything up to here may answer: at some moment since the question, nothing later was committed.
+     * The read may be served once this index has been applied. At some moment after the request, no later entry was
+     * committed.
      */
     record Ready(long index) implements ReadOutcome {}
 
-    /** Not answered; a read changes nothing, so it may be asked again anywhere. */
+    /** The read was rejected. Reads have no side effects, so it may be retried on any member. */
     record Refused(Reason reason) implements ReadOutcome {}
 
-    /** The code is what the wire carries: never renumber. */
+    /** The reason for a rejection. The codes are part of the wire format and must never change. */
     enum Reason {
-        /** No leader is known here. */
+        /** This member knows no leader. */
         NO_LEADER(1),
-        /** Who was asked leads no more, or never did. */
+        /** The member that received the request is not the leader. */
         NOT_LEADER(2),
-        /** The leader did not answer in time. */
-        NO_ANSWER(3),
-        /** As many reads wait as may. */
+        /** The leader did not respond in time. */
+        NO_RESPONSE(3),
+        /** Too many reads are pending. */
         OVERLOADED(4);
 
         private final byte code;
@@ -32,9 +33,9 @@ public sealed interface ReadOutcome {
         }
 
         /**
-         * The reason that has this code.
+         * Returns the reason with the given code.
          *
-         * @throws IllegalArgumentException for a code that none has
+         * @throws IllegalArgumentException if the code is unknown
          */
         public static Reason ofCode(byte code) {
             for (Reason reason : values()) {
@@ -42,7 +43,7 @@ public sealed interface ReadOutcome {
                     return reason;
                 }
             }
-            throw new IllegalArgumentException("no refusal has code " + code);
+            throw new IllegalArgumentException("unknown read rejection code " + code);
         }
     }
 }

@@ -8,19 +8,21 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * The way from the members that a group has to those that it shall have (decision 018), one change at a time:
+ * Plans the steps from a group's current members to its target members, one change at a time (decision 018). For
+ * example, from 1, 2, 3 to 4, 5, 6 with leader 1:
  *
  * <pre>
- *   1, 2, 3              4 becomes a learner, and votes when it has caught up
- *   1, 2, 3, 4           one too many: 2 goes, or first of all one that is away
- *   1, 3, 4              and so on, until all that vote shall, but perhaps the leader
- *   1, 4, 5, 6           the leader shall not: it hands over to one that shall, and that one removes it
- *   4, 5, 6
+ * 1, 2, 3       4 is added as a learner, and promoted when it has caught up
+ * 1, 2, 3, 4    there is one surplus voter, so 2 is removed (an unavailable voter would go first)
+ * 1, 3, 4       this repeats until only the leader remains to be removed
+ * 1, 4, 5, 6    the leader transfers leadership to a target voter, which then removes it
+ * 4, 5, 6
  * </pre>
  *
- * <p>So a group never has fewer voters on its way than it has at the beginning or shall have at the end, whichever is less, and one more
- * than it shall have at most, if it began with no more. No step is taken after which those who are at hand would be no majority: what has begun would not
- * end. What the next step is depends on nothing but what is given here; who leads next goes on.
+ * <p>The number of voters never drops below the smaller of the initial and the target count. It exceeds the target
+ * count by at most one, unless it started higher. No step is taken after which the available voters would not be a
+ * majority, because that change could not commit. The next step depends only on the arguments, so a new leader
+ * continues where the old one stopped.
  *
  * <p>A group with permanent learners (the metadata group) takes the same steps, with two differences. A surplus voter
  * is demoted instead of removed. Promotions start only when all new voters have caught up, so that growing from one
@@ -31,15 +33,15 @@ final class Relocation {
 
     record Change(MembershipChange change) implements Step {}
 
-    /** To any voter that shall be one, and has caught up. */
+    /** Transfers leadership to any target voter that has caught up. */
     record HandOver() implements Step {}
 
-    /** What the leader knows of another member. */
+    /** The leader's view of the other members. */
     interface Peers {
-        /** Whether it has, or will soon have, all of the log. */
+        /** Returns whether the member has caught up with the log. */
         boolean hasCaughtUp(NodeId node);
 
-        /** Whether it has not been heard of lately. */
+        /** Returns whether the member has not responded recently. */
         boolean isSilent(NodeId node);
     }
 
@@ -58,12 +60,12 @@ final class Relocation {
         this.peers = peers;
     }
 
-    /** Whether nothing is left to be done. */
+    /** Returns whether the reassignment is complete. */
     static boolean isDone(Membership present, NavigableSet<NodeId> target) {
         return present.voters().equals(target) && present.learners().isEmpty();
     }
 
-    /** Empty if it is done, or must wait for a member. */
+    /** Returns the next step, or empty if the reassignment is complete or must wait for a member. */
     static Optional<Step> next(
             Membership present, NodeId leader, NavigableSet<NodeId> target, boolean keepsLearners, Peers peers) {
         return new Relocation(present, leader, target, keepsLearners, peers).next();
@@ -112,7 +114,9 @@ final class Relocation {
         return present.voters().stream().filter(node -> !target.contains(node));
     }
 
-    /** Those that lost their disk, {@link Standing#RETURNING}, get their vote back without this. */
+    /**
+     * Returns the next promotion. Members that lost their disk ({@link Standing#RETURNING}) are promoted separately.
+     */
     private Optional<MembershipChange> promotion() {
         boolean awaitsLearner = keepsLearners
                 && target.stream().anyMatch(node -> present.has(node, Standing.LEARNER) && !peers.hasCaughtUp(node));
@@ -125,7 +129,10 @@ final class Relocation {
                         .filter(this::leavesMajorityAtHand);
     }
 
-    /** One learner at a time is given the log; one that does not listen holds nobody up. */
+    /**
+     * Returns the next learner to add. Only one learner catches up at a time, but an unresponsive one does not block
+     * others.
+     */
     private Optional<MembershipChange> addition() {
         boolean isBusy = present.learners().stream().anyMatch(node -> !peers.isSilent(node));
         return isBusy || isFull()

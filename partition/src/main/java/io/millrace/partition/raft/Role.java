@@ -1,16 +1,16 @@
 package io.millrace.partition.raft;
 
 /**
- * What a member is. Legal transitions:
+ * The role of a member. The legal transitions are:
  *
  * <pre>
- *            timeout              majority would          majority voted
- * FOLLOWER ----------> PRE_CANDIDATE -------> CANDIDATE ----------------> LEADER
- *    ^  ^                  |  ^ timeout           |                          |
- *    |  '------------------'  '-------------------'                          |
- *    |   a leader, or a later term                                           |
- *    '-----------------------------------------------------------------------'
- *        a later term, or no majority heard of within an election timeout
+ * FOLLOWER                 → PRE_CANDIDATE   election timeout
+ * FOLLOWER                 → CANDIDATE       TimeoutNow from the leader
+ * PRE_CANDIDATE            → CANDIDATE       a majority grants the pre-vote
+ * CANDIDATE                → LEADER          a majority grants the vote
+ * CANDIDATE                → PRE_CANDIDATE   election timeout
+ * PRE_CANDIDATE, CANDIDATE → FOLLOWER        a leader or a later term is discovered
+ * LEADER                   → FOLLOWER        a later term is discovered, or the quorum check fails
  * </pre>
  */
 public enum Role {

@@ -1,23 +1,23 @@
 package io.millrace.partition.raft;
 
 /**
- * What stands for the beginning of a log that is gone (§5): everything that the entries up to a position have come to.
+ * A snapshot that replaces a truncated log prefix (§5). It holds the result of applying all entries up to a position.
  *
- * @param position of the last entry that it stands for; it is committed
- * @param nextOffset of the first record after it
- * @param configuration in effect there
- * @param state of the group's {@link StateMachine} there
+ * @param position the position of the last included entry, which is committed
+ * @param nextOffset the offset of the first record after that entry
+ * @param configuration the configuration in effect at that position
+ * @param state the state of the group's {@link StateMachine} at that position
  */
 public record Snapshot(LogPosition position, long nextOffset, Configuration configuration, Payload state) {
-    /** A larger state is not made a snapshot of. */
+    /** The maximum size of the state. No snapshot is taken of a larger state. */
     public static final int STATE_BYTES_MAX = 64 << 20;
 
-    /** As bytes: room for the rest as well. A larger one is not taken. */
+    /** The maximum size of an encoded snapshot, including metadata. Larger snapshots are not accepted. */
     static final int BYTES_MAX = STATE_BYTES_MAX + (1 << 20);
 
     public Snapshot {
         if (position.index() < 1 || configuration.index() > position.index()) {
-            throw new IllegalArgumentException("no snapshot is of " + position + " with " + configuration);
+            throw new IllegalArgumentException("invalid snapshot position " + position + " for " + configuration);
         }
     }
 }

@@ -5,8 +5,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Puts the pieces of a snapshot together, in order, in memory. Of one snapshot at a time: the first piece of another one
- * takes its place. What is there stays there when the leader changes, and is lost in a crash.
+ * Reassembles a snapshot from its chunks, in order and in memory. It holds one snapshot at a time, and a chunk of a
+ * different snapshot replaces it. Received chunks survive a leader change but not a crash.
  */
 final class SnapshotAssembly {
     private @Nullable SnapshotId id;
@@ -14,10 +14,10 @@ final class SnapshotAssembly {
     private int have;
 
     /**
-     * Takes a piece, if it is the next one. A snapshot that is too large, or not what its checksum says, is not begun, or
-     * begun anew.
+     * Adds a chunk if it is the next one. An oversized snapshot is ignored, and one that fails its checksum is
+     * discarded and restarted.
      *
-     * @return the whole, once it is there
+     * @return the snapshot once it is complete
      */
     Optional<Snapshot> add(SnapshotId of, int offset, Payload piece) {
         if (of.sizeBytes() > Snapshot.BYTES_MAX) {
@@ -30,7 +30,7 @@ final class SnapshotAssembly {
             return Optional.empty();
         }
         if (have + piece.sizeBytes()
-                > bytes.length) { // grows with what comes: a size that was only announced takes no room
+                > bytes.length) { // grow with the received data, so that a declared size alone allocates nothing
             bytes = Arrays.copyOf(bytes, Math.min(of.sizeBytes(), 2 * (have + piece.sizeBytes())));
         }
         System.arraycopy(piece.array(), piece.arrayOffset(), bytes, have, piece.sizeBytes());
@@ -38,7 +38,7 @@ final class SnapshotAssembly {
         return have == of.sizeBytes() ? whole(of) : Optional.empty();
     }
 
-    /** So much of this snapshot is there. */
+    /** Returns the number of bytes received of the given snapshot. */
     int have(SnapshotId of) {
         return of.equals(id) ? have : 0;
     }
@@ -62,7 +62,7 @@ final class SnapshotAssembly {
                 return Optional.of(snapshot);
             }
         } catch (IllegalArgumentException damagedOnItsWay) {
-            // as if nothing had come
+            // corrupted in transit; restart the transfer
         }
         begin(of);
         return Optional.empty();

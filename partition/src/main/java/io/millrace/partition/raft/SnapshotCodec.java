@@ -3,14 +3,16 @@ package io.millrace.partition.raft;
 import java.util.zip.CRC32C;
 
 /**
- * The bytes of a {@link Snapshot}, on disk and on the wire. Disks hold them: a change of it is a new version.
+ * The encoding of a {@link Snapshot} on disk and on the wire. It is a persistent format, so any change requires a new
+ * version. Numbers are big-endian, and sizes are given in bytes.
  *
  * <pre>
- *  magic, 4: MLSN │ version, 2: 1 │ index, 8 │ term, 8 │ next offset, 8
- *  │ configuration: index, 8 │ term, 8 │ length, 4 │ {@link MembershipCodec} │ state │ CRC32C of all before, 4
+ * magic MLSN (4) │ version 1 (2) │ index (8) │ term (8) │ next offset (8)
+ * │ configuration index (8) │ configuration term (8) │ membership length (4) │ membership
+ * │ state │ CRC32C of all preceding bytes (4)
  * </pre>
  *
- * Big endian.
+ * <p>The membership is encoded by {@link MembershipCodec}.
  */
 public final class SnapshotCodec {
     private static final int MAGIC = 0x4D4C_534E; // MLSN
@@ -39,7 +41,9 @@ public final class SnapshotCodec {
     }
 
     /**
-     * @throws IllegalArgumentException if these are not the bytes of a snapshot, unchanged
+     * Decodes a snapshot.
+     *
+     * @throws IllegalArgumentException if the payload is not a valid, intact snapshot
      */
     public static Snapshot decode(Payload encoded) {
         byte[] bytes = encoded.toByteArray();
@@ -47,16 +51,16 @@ public final class SnapshotCodec {
             throw new IllegalArgumentException("not a snapshot: " + encoded);
         }
         if ((int) get(bytes, bytes.length - CRC_BYTES, CRC_BYTES) != crcOf(bytes)) {
-            throw new IllegalArgumentException("a snapshot with a wrong checksum: " + encoded);
+            throw new IllegalArgumentException("snapshot has an invalid checksum: " + encoded);
         }
         if (get(bytes, 4, 2) != VERSION) {
             throw new IllegalArgumentException(
-                    "a snapshot of version " + get(bytes, 4, 2) + "; known here: " + VERSION);
+                    "unsupported snapshot version " + get(bytes, 4, 2) + "; expected " + VERSION);
         }
         long membershipBytes = get(bytes, HEAD_BYTES - 4, 4);
         long stateBytes = bytes.length - CRC_BYTES - HEAD_BYTES - membershipBytes;
         if (stateBytes < 0) {
-            throw new IllegalArgumentException("a snapshot with members of " + membershipBytes + " bytes: " + encoded);
+            throw new IllegalArgumentException("invalid membership length " + membershipBytes + " in snapshot: " + encoded);
         }
         Membership membership = MembershipCodec.decode(Payload.wrap(bytes, HEAD_BYTES, (int) membershipBytes));
         return new Snapshot(
@@ -66,7 +70,7 @@ public final class SnapshotCodec {
                 Payload.wrap(bytes, HEAD_BYTES + (int) membershipBytes, (int) stateBytes));
     }
 
-    /** Of what {@link #encode} made. */
+    /** Returns the id of a snapshot that was encoded by {@link #encode}. */
     public static SnapshotId idOf(Payload encoded) {
         byte[] head = encoded.slice(0, HEAD_BYTES).toByteArray();
         byte[] crc = encoded.slice(encoded.sizeBytes() - CRC_BYTES, CRC_BYTES).toByteArray();
@@ -77,7 +81,7 @@ public final class SnapshotCodec {
         return new LogPosition(get(bytes, at, 8), get(bytes, at + 8, 8));
     }
 
-    /** Shorter numbers come without a sign. */
+    /** Reads a big-endian number. Numbers shorter than eight bytes are unsigned. */
     private static long get(byte[] bytes, int at, int length) {
         long value = 0;
         for (int i = 0; i < length; i++) {

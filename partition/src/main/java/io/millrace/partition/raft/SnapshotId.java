@@ -1,10 +1,10 @@
 package io.millrace.partition.raft;
 
 /**
- * Which snapshot a piece belongs to. Members that trim their logs at the same position have the same snapshot there, to the
- * byte, so that a transfer that one leader began another can go on with.
+ * The identity of the snapshot that a chunk belongs to. Members that truncate their logs at the same position have
+ * byte-identical snapshots, so a new leader can resume a transfer that its predecessor started.
  *
- * @param sizeBytes of the whole
- * @param crc the checksum in it
+ * @param sizeBytes the size of the encoded snapshot
+ * @param crc the checksum of the encoded snapshot
  */
 public record SnapshotId(LogPosition position, int sizeBytes, int crc) {}

@@ -1,20 +1,20 @@
 package io.millrace.partition.raft;
 
 /**
- * What the entries of a group mean: deterministic, so that members that have applied the same entries are the same. Only
- * committed entries are applied, each once and in order.
+ * The replicated state machine of a group. It must be deterministic, so that members that have applied the same entries
+ * have the same state. Only committed entries are applied, once each and in order.
  */
 public interface StateMachine {
-    /** Takes the next entry, of whatever type. */
+    /** Applies the next entry, which may be of any type. */
     void apply(Entry entry);
 
-    /** All that it is made of; equal states give equal bytes. */
+    /** Serializes the complete state. Equal states must produce equal bytes. */
     Payload snapshot();
 
     /**
-     * Becomes what {@link #snapshot} was taken of, whatever it was before.
+     * Replaces the current state with the state in a snapshot.
      *
-     * @throws IllegalArgumentException if {@code snapshot} did not make these bytes
+     * @throws IllegalArgumentException if the bytes were not produced by {@link #snapshot}
      */
     void restore(Payload snapshot);
 }

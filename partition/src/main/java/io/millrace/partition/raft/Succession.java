@@ -8,18 +8,19 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * When a leader hands over although nobody has asked it to, and to whom: when another member can serve the group better.
- * That is safe at any time, as each transfer is (§3.10); the question is only when it is worth it.
+ * The policy for automatic leadership transfers, which decides when another member can serve the group better and
+ * selects the target. A transfer is always safe (§3.10), so the policy only decides whether it is worthwhile. There are
+ * three triggers:
  *
- * <pre>
- *   its own disk lags         what a majority had on disk is not on its own for an election timeout: the group goes on, but
- *                             will soon have to wait, for a leader takes nothing more that its disk does not
- *   part of its log is lost   it can serve only the rest, and give others only the rest ({@link Input.Damaged})
- *   its shell says so         there is no room on its disk ({@link Input.StepAside})
- * </pre>
+ * <ul>
+ *   <li>The leader's disk is slow: committed entries are not on its own disk after an election timeout. The group would
+ *       soon stall, because a leader stops accepting writes when its disk falls behind.
+ *   <li>The leader's log is corrupt ({@link Input.Damaged}), so it can serve and replicate only the intact parts.
+ *   <li>The shell requests it ({@link Input.StepAside}) because the disk is full.
+ * </ul>
  *
- * After it has begun to lead, and after each attempt, a leader rests, so that members that are all in the same state do not
- * pass leadership to and fro.
+ * <p>A cooldown follows the election and each attempt, so that members in the same condition do not pass leadership
+ * back and forth.
  */
 final class Succession {
     private static final int REST_ELECTION_TIMEOUTS = 10;
@@ -27,12 +28,12 @@ final class Succession {
     private final RaftSettings settings;
     private long restUntilMillis;
     private long retryAtMillis;
-    /** When each member was asked last: the latest has the highest number. */
+    /** The number of the last attempt that selected each member. */
     private final Map<NodeId, Integer> asked = new HashMap<>();
 
     private int attempts;
 
-    /** Committed, and waited for on the own disk, if that lacks it. */
+    /** The commit index that the local disk is expected to reach. */
     private long awaitedIndex;
 
     private long patientUntilMillis = Long.MAX_VALUE;
@@ -49,8 +50,9 @@ final class Succession {
     }
 
     /**
-     * Whether the own disk lags, as seen at this look and the ones before it. One look that finds it late proves nothing: if
-     * the whole process stood still, what the disk has reported is waiting behind that very look.
+     * Returns whether the local disk is too slow, based on this check and earlier ones. It must be late in two
+     * consecutive checks. If the whole process was paused, the disk's report may be queued right behind the first
+     * check.
      */
     boolean isDiskTooSlow(long nowMillis, long commitIndex, long durableIndex) {
         if (durableIndex >= awaitedIndex) {
@@ -68,14 +70,15 @@ final class Succession {
         return wasLate;
     }
 
-    /** When to look again at the latest. */
+    /** Returns the latest time for the next disk check. */
     long deadlineMillis() {
         return patientUntilMillis;
     }
 
     /**
-     * Who is to take over now, if anybody: of those that vote, one that was heard of lately and has all that is committed on
-     * its disk; of several the one that was asked longest ago, if at all: the others perhaps would not.
+     * Selects a transfer target, unless the cooldown is active. Candidates are voters that have responded recently and
+     * have all committed entries on disk. The least recently selected one is preferred, because earlier targets may
+     * have declined.
      */
     Optional<NodeId> heir(long nowMillis, long commitIndex, NavigableMap<NodeId, Progress> voting) {
         return nowMillis < restUntilMillis
@@ -84,8 +87,9 @@ final class Succession {
     }
 
     /**
-     * The same, from a leader whose log is damaged to one whose log is not: that cannot go to and fro, and need not wait. But the more have been asked in vain,
-     * as they are if they have no room on their disks, the longer it is until the next: nothing is written while somebody is asked.
+     * Selects a target whose log is not corrupt. Such a transfer cannot bounce back, so the cooldown does not apply.
+     * The retry delay grows with each failed attempt, for example when the targets' disks are full, because writes are
+     * blocked during a transfer.
      */
     Optional<NodeId> soundHeir(long nowMillis, long commitIndex, NavigableMap<NodeId, Progress> voting) {
         return nowMillis < retryAtMillis

@@ -4,20 +4,24 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * All that consensus needs to know of a log: where each term begins, and where the log starts and ends. A few numbers a
- * term instead of the entries (Kafka's leader epoch cache, KIP-101, does the same).
+ * The index and term structure of a log: where each term starts, and where the log starts and ends. This is all that
+ * Raft needs to know, and it takes a few numbers per term. It corresponds to Kafka's leader epoch cache (KIP-101).
  */
 public final class TermHistory {
     private LogPosition start;
-    /** By term and index, both strictly rising; every start lies after {@link #start} and not after the end. */
+    /**
+     * Strictly increasing in both term and index. Every element is after {@link #start} and not after the last index.
+     */
     private final ArrayList<TermStart> starts;
 
     private long lastIndex;
 
     /**
+     * Creates the history of a log.
+     *
      * @param start the position before the first entry
-     * @param starts where each term of the log begins, in order
-     * @param lastIndex of the log; {@code start.index()} if it is empty
+     * @param starts the start of each term in the log, in order
+     * @param lastIndex the last index, or {@code start.index()} if the log is empty
      */
     public TermHistory(LogPosition start, List<TermStart> starts, long lastIndex) {
         this.start = start;
@@ -26,10 +30,10 @@ public final class TermHistory {
         LogPosition before = start;
         for (TermStart next : starts) {
             boolean rises = next.term() > before.term()
-                    || (next.term() == before.term() && before.equals(start)); // trimmed in the middle of a term
+                    || (next.term() == before.term() && before.equals(start)); // the log starts in the middle of a term
             Invariant.check(
                     rises && next.firstIndex() > before.index() && next.firstIndex() <= lastIndex,
-                    "terms of a log must rise: %s after %s, end %s",
+                    "term starts must be increasing and within the log: %s after %s, last index %s",
                     next,
                     before,
                     lastIndex);
@@ -37,7 +41,7 @@ public final class TermHistory {
         }
         Invariant.check(
                 starts.isEmpty() ? lastIndex == start.index() : starts.get(0).firstIndex() == start.index() + 1,
-                "the first term must begin where the log does: %s, %s, end %s",
+                "the first term must start at the first entry: start %s, terms %s, last index %s",
                 start,
                 starts,
                 lastIndex);
@@ -59,33 +63,33 @@ public final class TermHistory {
         return new LogPosition(lastIndex, termAt(lastIndex));
     }
 
-    /** Whether the log has exactly this position, its start included. */
+    /** Returns whether the log contains exactly this position. The start position counts as contained. */
     public boolean contains(LogPosition position) {
         return position.index() >= start.index()
                 && position.index() <= lastIndex
                 && termAt(position.index()) == position.term();
     }
 
-    /** The term of the entry at an index from {@code start().index()} to {@link #lastIndex()}. */
+    /** Returns the term at an index, which must be between {@code start().index()} and {@link #lastIndex()}. */
     public long termAt(long index) {
         Invariant.check(
                 index >= start.index() && index <= lastIndex,
-                "no entry %s in a log of %s to %s",
+                "index %s is outside the log range %s to %s",
                 index,
                 start.index(),
                 lastIndex);
         if (index == start.index()) {
             return start.term();
         }
-        for (int i = starts.size() - 1; i >= 0; i--) { // almost always asked of the last term
+        for (int i = starts.size() - 1; i >= 0; i--) { // search backwards, because most lookups are in the last term
             if (starts.get(i).firstIndex() <= index) {
                 return starts.get(i).term();
             }
         }
-        throw new IllegalStateException("unreachable: the first term begins where the log does");
+        throw new IllegalStateException("unreachable: the first term starts at the first entry");
     }
 
-    /** The last position at or before {@code index} whose term is not later than {@code term}. */
+    /** Returns the last position at or before {@code index} whose term is not later than {@code term}. */
     LogPosition lastAtMost(long index, long term) {
         long at = Math.min(index, lastIndex);
         for (int i = starts.size() - 1; i >= 0; i--) {
@@ -105,7 +109,7 @@ public final class TermHistory {
         Invariant.check(entry.index() == lastIndex + 1, "entry %s does not follow %s", entry.index(), lastIndex);
         long lastTerm =
                 starts.isEmpty() ? start.term() : starts.get(starts.size() - 1).term();
-        Invariant.check(entry.term() >= lastTerm, "term %s after term %s", entry.term(), lastTerm);
+        Invariant.check(entry.term() >= lastTerm, "term %s is lower than the preceding term %s", entry.term(), lastTerm);
         if (starts.isEmpty() || entry.term() > lastTerm) {
             starts.add(new TermStart(entry.term(), entry.index()));
         }
@@ -113,16 +117,16 @@ public final class TermHistory {
     }
 
     void truncateFrom(long index) {
-        Invariant.check(index > start.index() && index <= lastIndex, "nothing to cut at %s", index);
+        Invariant.check(index > start.index() && index <= lastIndex, "cannot truncate from index %s, which is not in the log", index);
         while (!starts.isEmpty() && starts.get(starts.size() - 1).firstIndex() >= index) {
             starts.remove(starts.size() - 1);
         }
         lastIndex = index - 1;
     }
 
-    /** Everything up to {@code position}, which is in the log, is gone from it. */
+    /** Removes all entries up to {@code position}, which must be in the log. */
     void trimTo(LogPosition position) {
-        Invariant.check(contains(position), "%s is not in the log, and is to be its start", position);
+        Invariant.check(contains(position), "cannot truncate the prefix to %s, which is not in the log", position);
         while (!starts.isEmpty() && nextStartAfterFirst() <= position.index() + 1) {
             starts.remove(0);
         }
@@ -138,7 +142,7 @@ public final class TermHistory {
         return starts.size() > 1 ? starts.get(1).firstIndex() : Long.MAX_VALUE;
     }
 
-    /** Everything is gone; the next entry comes after {@code position}. */
+    /** Removes all entries. The next entry follows {@code position}. */
     void restartAt(LogPosition position) {
         starts.clear();
         start = position;

@@ -1,4 +1,7 @@
 package io.millrace.partition.raft;
 
-/** In a log: the entries from {@code firstIndex} on, up to the next term start, were made in {@code term}. */
+/**
+ * The start of a term in a log. The entries from {@code firstIndex} up to the next term start were created in
+ * {@code term}.
+ */
 public record TermStart(long term, long firstIndex) {}

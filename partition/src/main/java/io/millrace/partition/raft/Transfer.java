@@ -1,12 +1,13 @@
 package io.millrace.partition.raft;
 
 /**
- * A leader hands over to a member of its choice (§3.10). It takes no more proposals, brings the target up to date, and then
- * tells it to stand for election at once ({@link Message.TimeoutNow}); the target asks without a pre-vote, and those who
- * hear a leader vote for it nevertheless. If none of that has come true after an election timeout, the leader goes on as if nothing had
- * been. That is safe at any point: a target that was told and is late is a candidate like any other.
+ * A leadership transfer in progress (§3.10). The leader stops accepting proposals, brings the target up to date, and
+ * then sends it {@link Message.TimeoutNow}. The target starts an election without a pre-vote, and voters respond even
+ * though they have a live leader. If the transfer has not completed after an election timeout, the leader aborts it and
+ * continues. Aborting is always safe, because a late target is an ordinary candidate.
  *
- * <p>A leader that has said {@code TimeoutNow} can rely on nobody's patience any more in its term: a lease is over with it.
+ * <p>Sending {@code TimeoutNow} disables the read lease for the rest of the term, because voters may then elect a new
+ * leader at any time.
  */
 record Transfer(NodeId target, long untilMillis) {
 

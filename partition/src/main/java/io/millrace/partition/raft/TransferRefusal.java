@@ -1,14 +1,14 @@
 package io.millrace.partition.raft;
 
-/** Why leadership was not handed over. */
+/** The reason why a leadership transfer was rejected. */
 public enum TransferRefusal {
     NOT_LEADER,
-    /** It is being handed over already, to this member or another. */
+    /** A transfer to this or another member is already in progress. */
     TRANSFERRING,
-    /** It could not be elected. */
+    /** The target cannot be elected. */
     NOT_A_VOTER,
-    /** It leads already. */
+    /** The target is already the leader. */
     UNCHANGED,
-    /** It was not heard of lately. */
+    /** The target has not responded recently. */
     SILENT
 }

@@ -16,9 +16,12 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
-/** Has a leader's requests decided upon, one after the other, and notes what the log has to say before those that become its next proposal. */
+/**
+ * Checks a leader's produce requests for duplicates and sequence errors, in order. It also collects the digest and log
+ * time entries that must precede the accepted requests in the next proposal.
+ */
 final class Admission {
-    /** So often, while a producer expires, the log tells the time. */
+    /** How many log time entries are written per producer expiry period. */
     private static final int TIMES_PER_EXPIRY = 24;
 
     private final boolean byContent;
@@ -33,13 +36,15 @@ final class Admission {
 
     private final LongSupplier producerExpiryMillis;
     private boolean numbered;
-    /** Of this leader, perhaps not in the log yet. */
+    /** The last log time that this leader proposed. It may not be in the log yet. */
     private long toldMillis = Long.MIN_VALUE;
 
     /**
-     * @param byContent whether records are compared by content; if not, there are no digests
-     * @param producerExpiryMillis for so long at least a producer is remembered; asked each time
-     * @param history asked only while it is complete
+     * Creates the admission check for one replica.
+     *
+     * @param byContent whether records are deduplicated by content; if not, no digests are produced
+     * @param producerExpiryMillis the minimum time that producer state is retained; read on every use
+     * @param history the producer state; read only once it is fully loaded
      */
     Admission(
             boolean byContent,
@@ -65,7 +70,8 @@ final class Admission {
         List<ContentHash> contents = ContentHashes.read(
                 ContentHashes.isOf(request.hashes(), request.recordCount())
                         ? request.hashes()
-                        : ContentHashes.of(request.batches(), Integer.MAX_VALUE)); // its front door knew no better
+                        // the broker that received the request computed no hashes
+                        : ContentHashes.of(request.batches(), Integer.MAX_VALUE));
         WriteVerdict verdict = history.get().propose(batch, request.recordCount(), contents, nextOffset, millis);
         if (verdict instanceof WriteVerdict.Append append) {
             begun = true;
@@ -89,7 +95,10 @@ final class Admission {
         batch.ifPresent(numbered -> batches.add(new Digest.Numbered(numbered, nextOffset, leftOut.size())));
     }
 
-    /** For the log to tell, if there are batches of idempotent producers since the last time, and it has not told the time for long. */
+    /**
+     * Returns a log time entry to append, if idempotent batches arrived since the last call and the previous entry is
+     * old enough.
+     */
     Optional<LogTime> takeTime() {
         if (!numbered) {
             return Optional.empty();
@@ -105,12 +114,15 @@ final class Admission {
         return Optional.of(new LogTime(now, now - expiry));
     }
 
-    /** What it has told may not have come to the log. */
+    /** Forgets the last proposed log time, which may never have reached the log. */
     void lostLeadership() {
         toldMillis = Long.MIN_VALUE;
     }
 
-    /** Of all that is to be appended since the last time; empty if there is nothing, or if none are needed. */
+    /**
+     * Returns the digest of the records accepted since the last call. Empty if there are none, or if content
+     * deduplication is off.
+     */
     Optional<Digest> takeDigest() {
         if (!begun) {
             return Optional.empty();

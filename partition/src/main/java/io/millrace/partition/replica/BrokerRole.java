@@ -3,7 +3,7 @@ package io.millrace.partition.replica;
 import java.util.OptionalInt;
 import java.util.Set;
 
-/** The Akka Cluster role, {@code broker-<id>}, by which members know which of them is which broker. */
+/** The Akka Cluster role {@code broker-<id>}, which maps a cluster member to its broker id. */
 public final class BrokerRole {
     private static final String PREFIX = "broker-";
 
@@ -13,7 +13,7 @@ public final class BrokerRole {
         return PREFIX + brokerId;
     }
 
-    /** Which broker has these roles; empty if none has. */
+    /** Returns the broker id encoded in these roles, or empty if there is none. */
     public static OptionalInt brokerIn(Set<String> roles) {
         for (String role : roles) {
             if (role.matches(PREFIX + "[0-9]{1,9}")) {

@@ -11,12 +11,12 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Tells sleeping members when a broker that they rely on cannot be reached any more, or one that they go without is back: the
- * failure detector of all groups that have none of their own for now (see {@code Quiescence}). One for each broker; whoever
- * knows Akka's view of the cluster feeds it. Who is awake is not in it, so a broker that comes and goes costs one message for
- * each group that slept.
+ * The shared failure detector for quiesced Raft groups, which send no heartbeats (see {@code Quiescence}). It notifies
+ * a quiesced member when a broker it relies on becomes unreachable, or when a broker it considers down comes back. Each
+ * broker has one instance, fed from Akka's cluster state. Active members are not registered, so a flapping broker costs
+ * one message per quiesced group.
  *
- * <p>Safe to use from any thread.
+ * <p>Thread-safe.
  */
 public final class BrokerWatch {
     private record Watched(Set<Integer> present, Set<Integer> absent) {
@@ -30,7 +30,7 @@ public final class BrokerWatch {
     private final Set<Integer> unreachable = new HashSet<>();
     private final Set<Integer> reachable = new HashSet<>();
 
-    /** Cannot be reached, has left, or was replaced by a new process of the same id. */
+    /** Reports that a broker is unreachable, has left, or was replaced by a new incarnation. */
     public void unreachable(int brokerId) {
         List<ActorRef<RaftCommand>> sleepers;
         synchronized (this) {
@@ -41,7 +41,7 @@ public final class BrokerWatch {
         sleepers.forEach(sleeper -> sleeper.tell(new RaftCommand.BrokerUnreachable(brokerId)));
     }
 
-    /** Can be reached (again). */
+    /** Reports that a broker is reachable. */
     public void reachable(int brokerId) {
         List<ActorRef<RaftCommand>> sleepers;
         synchronized (this) {
@@ -53,8 +53,8 @@ public final class BrokerWatch {
     }
 
     /**
-     * From now on, tell this member once if one of these brokers is, or becomes, other than it thinks. Replaces what it asked for
-     * before; for no brokers: do not tell it any more.
+     * Notifies a member once when the reachability of one of these brokers differs from what the member assumes, now or
+     * later. Replaces the member's previous registration. Two empty sets unregister it.
      */
     void watch(ActorRef<RaftCommand> sleeper, Set<Integer> present, Set<Integer> absent) {
         RaftCommand news;

@@ -31,12 +31,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A replica's log with its latest entries in memory: reads are answered from there at once, or on the dispatcher for
- * blocking I/O, where what follows a read of old entries is read ahead.
+ * A replica's log with its tail cached in memory. Cache hits complete immediately. Misses run on the blocking I/O
+ * dispatcher and trigger read-ahead.
  *
- * <p>The Raft actor says what it appends and cuts before the {@link LogWriter} has done it, and what the writer has forced.
- * In between the files are behind: they lack entries, or still have others in their place. So what is not forced stays in
- * memory, and no read of the files goes as far as that.
+ * <p>The Raft actor reports appends and truncations before the {@link LogWriter} performs them, and later reports what
+ * has been flushed. In between, the files may lack entries or still hold overwritten ones. Unflushed entries therefore
+ * stay in the cache, and file reads never reach their indexes.
  */
 final class CachedLog implements ReplicaLog {
     private interface Read<T> {
@@ -45,10 +45,12 @@ final class CachedLog implements ReplicaLog {
 
     private static final Logger LOG = LoggerFactory.getLogger(CachedLog.class);
 
-    /** A cut may disturb a read of what lies before it; one replica does not cut so often in the time of a read. */
+    /**
+     * A truncation can fail a concurrent read of earlier entries. A replica never truncates this often during one read.
+     */
     private static final int READ_ATTEMPTS_MAX = 5;
 
-    /** What follows a slice that was asked for: so many more of them. */
+    /** The number of slices to prefetch after a requested one. */
     private static final int SLICES_AHEAD = 2;
 
     private final SegmentedLog log;
@@ -60,12 +62,12 @@ final class CachedLog implements ReplicaLog {
     private final LongSupplier monotonicMillis;
     private final OffsetReader offsets;
 
-    /** Where a snapshot has begun the log anew, be the files there yet or not. */
+    /** The offset at which an installed snapshot restarted the log. The files may not reflect it yet. */
     private volatile long restartOffset;
 
     private volatile boolean ended;
 
-    /** All entries up to here, of those that were appended, are in the files. For the Raft actor alone. */
+    /** All appended entries up to this index are in the files. Accessed only by the Raft actor. */
     private long forcedIndex;
 
     CachedLog(
@@ -97,20 +99,20 @@ final class CachedLog implements ReplicaLog {
         forced(Math.min(forcedIndex, index - 1));
     }
 
-    /** A snapshot takes the place of all that there is. */
+    /** Discards the whole log in favor of a snapshot. */
     void restartedAfter(Snapshot snapshot) {
         restartOffset = snapshot.nextOffset();
         cache.truncateFrom(0, snapshot.nextOffset());
         forced(snapshot.position().index());
     }
 
-    /** The files have everything up to here as it was appended last. */
+    /** Records that the files hold the latest version of every entry up to this index. */
     void forced(long index) {
         forcedIndex = index;
         cache.keepFrom(index + 1);
     }
 
-    /** Nobody will append to it, nor read what is not in the files. */
+    /** Releases the cache. After this call there are no appends, and no reads of entries that are not in the files. */
     void ended() {
         ended = true;
         cache.clear();
@@ -152,7 +154,7 @@ final class CachedLog implements ReplicaLog {
         return blocking(() -> log.read(log.indexOfOffset(offset), until, maxBytes));
     }
 
-    /** What was read ahead, unless that has failed, or has no records: when it was begun there were none. */
+    /** Returns the read-ahead result. Falls back to a new read if it failed or had no records when it ran. */
     private static CompletionStage<List<Entry>> orElse(
             CompletionStage<List<Entry>> begun, Supplier<CompletionStage<List<Entry>>> other) {
         return begun.handle((entries, failure) -> failure == null && lastWithRecords(entries) != null
@@ -161,7 +163,9 @@ final class CachedLog implements ReplicaLog {
                 .thenCompose(stage -> stage);
     }
 
-    /** Who has read these will want those that follow. Only what is committed is read here, so what is read stays true. */
+    /**
+     * Prefetches the entries that follow a read. Only committed entries are read, so the result cannot become stale.
+     */
     private void readAhead(List<Entry> read, long toIndex, int maxBytes) {
         Entry records = lastWithRecords(read);
         long from = read.isEmpty() ? Long.MAX_VALUE : read.get(read.size() - 1).index() + 1;
@@ -192,7 +196,7 @@ final class CachedLog implements ReplicaLog {
         return blocking(() -> log.slice(offset, until, maxBytes));
     }
 
-    /** So that the disk is busy while the client is. */
+    /** Prefetches the next slices, so that disk reads overlap with the client's processing. */
     private void sliceAhead(long offset, long toIndex, int maxBytes, int times) {
         if (times > 0
                 && offset < log.nextOffset()
@@ -234,12 +238,12 @@ final class CachedLog implements ReplicaLog {
                             .flatMap(entry -> TimedOffset.firstIn(entry, timestampMillis).stream())
                             .findFirst();
                 }
-                // What followed the files a moment ago has gone from memory: it is in the files now.
+                // The entries were flushed and evicted from the cache in the meantime. Retry from the files.
             }
         });
     }
 
-    /** Everything before the oldest entry in memory is in the files, and nothing else is in its place. */
+    /** Returns the last index that is safe to read from the files: the one before the oldest cached entry. */
     private long lastInFiles() {
         return cache.firstIndex().orElse(Long.MAX_VALUE) - 1;
     }
@@ -254,28 +258,33 @@ final class CachedLog implements ReplicaLog {
         return blocking(log::startSnapshot);
     }
 
-    /** The bytes of that snapshot. */
+    /** Returns the encoded snapshot at this position. */
     CompletionStage<Payload> encodedSnapshot(LogPosition position) {
         return blocking(() -> log.encodedSnapshot(position));
     }
 
-    /** Nothing happens: so there may be thousands of such logs, each keeps open only the file that it writes to. */
+    /**
+     * Closes the read-only files of an idle log. It keeps only the active segment open, so a broker can hold thousands
+     * of logs.
+     */
     void rest() {
         blocking.execute(() -> {
             try {
                 log.closeReadFiles();
             } catch (IOException e) {
-                LOG.warn("cannot close a file that was read", e);
+                LOG.warn("Cannot close the log's read-only files", e);
             }
         });
     }
 
-    /** Whether this entry, and all after it, are in memory. */
+    /** Returns whether this entry and all later ones are cached. */
     boolean hasInMemory(long index) {
         return index > lastInFiles();
     }
 
-    /** Where the log may begin, whole segments shorter; see {@link SegmentedLog#trimmableTo}. */
+    /**
+     * Returns the segment boundary up to which the log prefix can be truncated. See {@link SegmentedLog#trimmableTo}.
+     */
     LogPosition trimmableTo(long index) {
         return log.trimmableTo(index);
     }
@@ -285,7 +294,7 @@ final class CachedLog implements ReplicaLog {
         return index >= segments.get(segments.size() - 1).firstIndex();
     }
 
-    /** See {@link SnapshotFold#of}: long work, on a thread of this executor. */
+    /** Builds a snapshot on the given executor, which can take a long time. See {@link SnapshotFold#of}. */
     CompletionStage<Snapshot> fold(
             LogPosition position, Configuration founding, StateMachine stateMachine, Executor patient) {
         return CompletableFuture.supplyAsync(

@@ -4,9 +4,12 @@ import io.millrace.partition.raft.Input;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** When a member stands for election: when not too many groups of its broker do so; the metadata's at once, as others may wait for what it decides. */
+/**
+ * A member's permit to start an election, which limits concurrent elections on a broker. The metadata group needs no
+ * permit, because other groups may depend on its decisions.
+ */
 final class CampaignTurn {
-    /** The member hears that its turn has come. */
+    /** Notifies the member that its permit was granted. */
     enum Came implements RaftCommand.Internal {
         INSTANCE
     }
@@ -15,18 +18,20 @@ final class CampaignTurn {
     private final boolean waits;
     private final long lengthMillis;
 
-    /** What it does when its turn comes; null while it does not wait for that. */
+    /** The input to apply when the permit is granted, or null if the member is not waiting for one. */
     private @Nullable Input campaign;
 
     private boolean hasTurn;
-    /** The last one ended without a leader. */
+    /** Whether the last permit ended without a leader being elected. */
     private boolean wasInVain;
 
     private long endsMillis;
 
     /**
-     * @param waits whether it has to wait for its turn
-     * @param lengthMillis who hears nothing for so long lets others go on
+     * Creates a permit that is not yet held.
+     *
+     * @param isLimited whether the member needs a permit to campaign
+     * @param durationMillis the time after which an undecided election releases its permit
      */
     CampaignTurn(Campaigns.Turn turn, boolean waits, long lengthMillis) {
         this.turn = turn;
@@ -34,7 +39,10 @@ final class CampaignTurn {
         this.lengthMillis = lengthMillis;
     }
 
-    /** What to do now: this, or nothing before its turn has come. What it had a turn for before was in vain. */
+    /**
+     * Requests a permit. Returns the input to apply now, or empty if the member must wait. A permit that is still held
+     * counts as a failed election.
+     */
     Optional<Input> ask(Input how, long nowMillis) {
         if (!waits) {
             return Optional.of(how);
@@ -47,7 +55,10 @@ final class CampaignTurn {
         return turn.ask(wasInVain) ? came(nowMillis) : Optional.empty();
     }
 
-    /** What to do now that its turn has come. If there is a leader meanwhile, {@link Input.TimePassed} does nothing. */
+    /**
+     * Returns the input that was waiting for the permit. If a leader has emerged in the meantime,
+     * {@link Input.TimePassed} has no effect.
+     */
     Optional<Input> came(long nowMillis) {
         Optional<Input> due = Optional.ofNullable(campaign);
         if (due.isPresent()) {
@@ -58,7 +69,7 @@ final class CampaignTurn {
         return due;
     }
 
-    /** Whether it waits for its turn. */
+    /** Returns whether the member is waiting for a permit. */
     boolean isAwaited() {
         return campaign != null;
     }
@@ -72,12 +83,12 @@ final class CampaignTurn {
         }
     }
 
-    /** When it is over at the latest; {@link Long#MAX_VALUE} if it has none. */
+    /** Returns when the permit expires, or {@link Long#MAX_VALUE} if none is held. */
     long endsMillis() {
         return hasTurn ? endsMillis : Long.MAX_VALUE;
     }
 
-    /** The member stops. */
+    /** Releases the permit when the member stops. */
     void end() {
         turn.end();
     }

@@ -4,18 +4,18 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 
 /**
- * Lets only so many groups of one broker elect at a time; the others wait in the order in which they asked, and behind them those that have tried in vain: they
- * may have no majority. Thread-safe.
+ * A limit on the number of Raft groups that campaign concurrently on one broker. Other groups wait in FIFO order.
+ * Groups whose last election failed wait behind them, because they may lack a quorum. Thread-safe.
  *
- * <p>An election costs each member a write to its journal, and its winner and they one to their logs. When a broker with
- * thousands of partitions dies, or they are created, all of them elect at once: then the writes queue up until no vote arrives
- * before its candidate has waited long enough, begins again, and adds to the queue. It would never end.
+ * <p>An election costs every member one journal write and one log write. When a broker with thousands of partitions
+ * dies, or when that many are created, they all campaign at once. Without a limit, the writes queue up until candidates
+ * time out before any vote arrives. Their retries lengthen the queue, and the elections never finish.
  */
 public final class Campaigns {
-    /** More would not be faster: a disk takes them one after the other. */
+    /** A higher limit would not be faster, because the disk serializes the writes. */
     private static final int AT_A_TIME = 32;
 
-    /** One replica's. */
+    /** One replica's handle for acquiring and releasing a permit. */
     final class Turn {
         private final Runnable granted;
 
@@ -24,9 +24,10 @@ public final class Campaigns {
         }
 
         /**
-         * Whether it has its turn now; else it is told when that has come. If it had it already, it waits behind the others.
+         * Releases any permit held and requests a new one. Returns true if it is granted immediately. Otherwise the
+         * callback runs when it is granted.
          *
-         * @param again the last one was in vain: those come first who may win
+         * @param isRetry whether the last election failed; first attempts have priority
          */
         boolean ask(boolean again) {
             end();
@@ -40,7 +41,7 @@ public final class Campaigns {
             }
         }
 
-        /** Is over with it, or does not want it any more. May be said at any time. */
+        /** Releases the permit or cancels the request. Safe to call in any state. */
         void end() {
             Turn next = null;
             synchronized (Campaigns.this) {
@@ -72,7 +73,7 @@ public final class Campaigns {
         this.max = max;
     }
 
-    /** @param granted is run on any thread when the turn has come that was waited for */
+    /** @param granted runs, on any thread, when a queued request is granted */
     Turn newTurn(Runnable granted) {
         return new Turn(granted);
     }

@@ -7,13 +7,15 @@ import java.time.Duration;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
-/** What one group's leader would send to members that catch up, and holds back by the {@link MoveThrottle} of its broker. */
+/** The sends of one group's leader to catching-up members that are delayed by the broker's {@link MoveThrottle}. */
 final class CatchUpThrottle {
     private static final long LOOK_AGAIN_MILLIS = 1_000;
 
     /**
-     * @param aheadBytes that others have taken before
-     * @param givenBackBytes what had been given back by then
+     * A delayed send.
+     *
+     * @param aheadBytes the bytes reserved by earlier senders
+     * @param refundedBytes the throttle's refund total when {@code aheadBytes} was computed
      */
     private record Waiting(RaftCommand later, long aheadBytes, long givenBackBytes) {}
 
@@ -21,12 +23,15 @@ final class CatchUpThrottle {
     private final TimerScheduler<RaftCommand> timers;
     private final ActorRef<RaftCommand> self;
     private final Predicate<NodeId> catchesUp;
-    /** By the member that it is for. */
+    /** Delayed sends by destination. */
     private final TreeMap<NodeId, Waiting> waiting = new TreeMap<>();
 
     /**
-     * @param self is told what has waited
-     * @param catchesUp who is held back: asked each time, since who has caught up is not any more
+     * Creates the throttle for one group.
+     *
+     * @param self receives the delayed commands
+     * @param isCatchingUp whether a member is throttled; evaluated on every use, because throttling ends when the
+     *     member has caught up
      */
     CatchUpThrottle(
             ReplicaContext context,
@@ -40,10 +45,10 @@ final class CatchUpThrottle {
     }
 
     /**
-     * Whether what is for this member must wait; then {@code later} is said when its turn has come.
+     * Returns whether a send to this member must be delayed. If so, {@code command} is sent to the actor later.
      *
-     * @param isRecent it is in memory: it is paid for, but others wait for that. Else who lacks only the last entries of a busy group
-     *     would never be done
+     * @param isRecent whether the entries are cached. Such a send is charged to the throttle but not delayed. Otherwise
+     *     a member that lacks only the tail of a busy log would never catch up.
      */
     boolean mustWait(NodeId to, boolean isRecent, RaftCommand later) {
         if (!catchesUp.test(to)) {
@@ -60,7 +65,9 @@ final class CatchUpThrottle {
         return await(to, begun, bytesPerSecond);
     }
 
-    /** Looks again now and then: the limit may be another by then. False if there is none. */
+    /**
+     * Schedules the send, rechecking periodically because the rate may change. Returns false if the rate is unlimited.
+     */
     private boolean await(NodeId to, Waiting what, long bytesPerSecond) {
         if (bytesPerSecond == MoveThrottle.UNLIMITED) {
             return false;
@@ -71,7 +78,7 @@ final class CatchUpThrottle {
         return true;
     }
 
-    /** Whether this was waited for, and need not wait any more; if not, it had its turn before, or has it later. */
+    /** Returns whether this delayed send may proceed now. Returns false if it was already sent or must wait longer. */
     boolean isDue(NodeId to, RaftCommand later) {
         Waiting what = waiting.get(to);
         if (what == null || !what.later().equals(later)) {
@@ -91,7 +98,7 @@ final class CatchUpThrottle {
         return true;
     }
 
-    /** Whoever has caught up is not held back, whatever it was when it began to wait. */
+    /** Releases the delayed sends of members that have caught up in the meantime. */
     void letGo() {
         waiting.forEach((to, what) -> {
             if (!catchesUp.test(to)) {
@@ -101,7 +108,7 @@ final class CatchUpThrottle {
         });
     }
 
-    /** So much was sent; what was taken for it was as much as there can be. */
+    /** Records the actual size of a send. The maximum size was reserved, so the difference is refunded. */
     void sent(NodeId to, int sizeBytes) {
         if (catchesUp.test(to)) {
             context.throttle().giveBack(takenBytes() - sizeBytes);

@@ -8,19 +8,23 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * What lies in the files of a broker and was found to be good a moment ago, or is being looked at: ahead of those who go through old
- * entries, and for all who read the same soon after, as several groups of consumers do. It takes no memory but the system's.
+ * A broker-wide cache of file slices that were recently validated or are being validated. It serves read-ahead for
+ * consumers of old entries, and readers that fetch the same range shortly after each other, such as several consumer
+ * groups. The data itself stays in the page cache.
  *
  * <p>Thread-safe.
  */
 final class CheckedSlices {
-    /** A GiB with the usual size of an answer; and as much again that is looked at ahead. */
+    /** Covers 1 GiB at the default response size, plus the same amount of read-ahead. */
     static final int PLACES = 1024;
 
-    /** Then it is looked at again: the system may have dropped it from memory, and the disk may give something else. */
+    /**
+     * After this time a slice is validated again. It may have left the page cache, and the disk may return different
+     * bytes.
+     */
     static final long GOOD_FOR_MILLIS = 30_000;
 
-    /** What somebody reads, or will: from this offset on, up to so many bytes. */
+    /** A read of up to {@code maxBytes}, starting at {@code offset}. */
     record Wish(CachedLog log, long offset, int maxBytes) {}
 
     private record Place(CompletionStage<Optional<FileSlice>> slice, long sinceMillis) {
@@ -29,7 +33,7 @@ final class CheckedSlices {
         }
     }
 
-    /** Forgets the longest unused first. */
+    /** Evicts the least recently used entry. */
     private static final class Places extends LinkedHashMap<Wish, Place> {
         private static final long serialVersionUID = 1;
 
@@ -46,21 +50,24 @@ final class CheckedSlices {
         }
     }
 
-    /** Nobody has asked for it yet. Apart from the others, so that a fast reader does not push out what slower ones will want next. */
+    /**
+     * Slices that no reader has requested yet. They are kept separately, so that a fast reader does not evict what
+     * slower readers need next.
+     */
     private final Places ahead;
 
     private final Places taken;
 
-    /** @param places of each kind */
+    /** @param capacity the size of each of the two maps */
     CheckedSlices(int places) {
         this.ahead = new Places(places);
         this.taken = new Places(places);
     }
 
     /**
-     * What can be sent.
+     * Returns a validated slice.
      *
-     * @param check looks at it, if nobody has
+     * @param check validates the slice on a cache miss
      */
     CompletionStage<Optional<FileSlice>> take(
             Wish wish, long nowMillis, Supplier<CompletionStage<Optional<FileSlice>>> check) {
@@ -75,13 +82,13 @@ final class CheckedSlices {
                 .thenApply(found -> found.map(FileSlice::again));
     }
 
-    /** The same for who will come. */
+    /** Validates a slice ahead of an expected read. */
     CompletionStage<Optional<FileSlice>> lookAhead(
             Wish wish, long nowMillis, Supplier<CompletionStage<Optional<FileSlice>>> check) {
         return place(ahead, wish, nowMillis, check);
     }
 
-    /** @param kind what it belongs to if it was not taken before */
+    /** @param target the map to store the slice in, unless it was already requested */
     private synchronized CompletionStage<Optional<FileSlice>> place(
             Places kind, Wish wish, long nowMillis, Supplier<CompletionStage<Optional<FileSlice>>> check) {
         Place known = taken.get(wish);
@@ -96,7 +103,7 @@ final class CheckedSlices {
         return place.slice();
     }
 
-    /** Where little was found there may be more by now. */
+    /** Returns whether a slice is worth caching. A short slice is not, because more data may have arrived since. */
     private static boolean isLasting(FileSlice slice, int maxBytes) {
         return slice.sizeBytes() >= maxBytes / 2 && slice.canBeOpened();
     }
@@ -108,7 +115,7 @@ final class CheckedSlices {
         }
     }
 
-    /** Nobody will read this log any more. */
+    /** Evicts all slices of a log that is being closed. */
     synchronized void forget(CachedLog log) {
         ahead.keySet().removeIf(wish -> wish.log() == log);
         taken.keySet().removeIf(wish -> wish.log() == log);

@@ -15,10 +15,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The {@link ContentHash}es of a request's records, in order, as they travel with it: 16 bytes each. The first half of a SHA-256 over
+ * Computes and decodes the {@link ContentHash}es that accompany a produce request: 16 bytes per record, in record
+ * order. Each is the first half of the SHA-256 of:
  *
  * <pre>
- *   size of the key, 4, big endian; -1 if there is none │ key │ size of the value, 4; -1 if there is none │ value
+ * key size, 4 bytes, big endian (-1 if null) │ key │ value size, 4 bytes (-1 if null) │ value
  * </pre>
  */
 public final class ContentHashes {
@@ -27,10 +28,10 @@ public final class ContentHashes {
     private ContentHashes() {}
 
     /**
-     * Looks into every record, and decompresses where it must; for any thread.
+     * Hashes every record, decompressing batches as needed. Thread-safe.
      *
-     * @param batches valid ones
-     * @param decompressedBytesMax of the records of one batch
+     * @param batches validated record batches
+     * @param decompressedBytesMax the limit on the decompressed size of one batch
      */
     public static Payload of(Payload batches, int decompressedBytesMax) {
         MessageDigest sha256 = sha256();
@@ -45,7 +46,7 @@ public final class ContentHashes {
         return Payload.wrap(hashes.toByteArray());
     }
 
-    /** Of so many records. */
+    /** Returns the encoded size of the hashes for this many records. */
     public static long sizeBytes(int recordCount) {
         return (long) BYTES * recordCount;
     }
@@ -81,7 +82,7 @@ public final class ContentHashes {
         try {
             return MessageDigest.getInstance("SHA-256");
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java platform has SHA-256", e);
+            throw new IllegalStateException("SHA-256 is not available", e);
         }
     }
 }

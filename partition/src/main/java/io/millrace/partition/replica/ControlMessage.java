@@ -1,7 +1,8 @@
 package io.millrace.partition.replica;
 
 /**
- * Marks rare messages between brokers that Jackson (CBOR) serializes; those that carry records have a serializer of
- * their own. Bound to it in {@code reference.conf}, where Akka would have its own marker from 2.9 on.
+ * Marker for infrequent inter-broker messages that are serialized with Jackson (CBOR). Messages that carry records have
+ * their own serializer. The binding is in {@code reference.conf}. Akka provides an equivalent marker only from version
+ * 2.9.
  */
 public interface ControlMessage {}

@@ -7,27 +7,27 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.Supplier;
 
-/** The disk that all replicas of one broker share. The seam behind which tests put one that fails, is slow or fills up. */
+/** The disk shared by all replicas of a broker. Tests substitute one that fails, is slow or fills up. */
 public interface Disk {
-    /** Of the names of directories that {@link #setAside} made: no replica's directory is named so. */
+    /** The suffix of directories created by {@link #setAside}. No replica directory has this suffix. */
     String SET_ASIDE_SUFFIX = ".damaged";
 
-    /** Where a replica has its log; an empty place if it had none. Blocks. */
+    /** Returns the storage for a replica's log, which is empty for a new replica. Blocks. */
     Storage storageOf(ReplicaId replica) throws IOException;
 
-    /** Puts what is there out of the way, for people to look at; what was put there before is deleted. Blocks. */
+    /** Moves a replica's files aside for inspection by an operator, replacing any earlier quarantined copy. Blocks. */
     void setAside(ReplicaId replica) throws IOException;
 
-    /** Deletes what is there, and what was put out of the way; nothing, if there is nothing. Nobody may have it open. Blocks. */
+    /** Deletes a replica's files and its quarantined copy, if they exist. The log must be closed. Blocks. */
     void delete(ReplicaId replica) throws IOException;
 
-    /** How much room there was when somebody last looked; from any thread, at once. */
+    /** Returns the free space level as of the last check. Thread-safe and non-blocking. */
     DiskSpace space();
 
     /**
-     * A directory of the file system.
+     * Returns a disk backed by a file system directory.
      *
-     * @param directory each replica has its own below it, named by its group
+     * @param directory contains one subdirectory per replica, named after its group
      */
     static Disk in(Path directory, Supplier<DiskSpace> space) {
         return new Disk() {
@@ -45,7 +45,7 @@ public interface Disk {
             @Override
             public void delete(ReplicaId replica) throws IOException {
                 if (Files.isDirectory(directory.resolve(replica.group()))) {
-                    setAside(replica); // at one blow: part of a log must never pass for all of it
+                    setAside(replica); // atomic rename, so a partly deleted log is never mistaken for a complete one
                 }
                 FileStorage.delete(directory.resolve(replica.group() + SET_ASIDE_SUFFIX));
             }

@@ -1,24 +1,27 @@
 package io.millrace.partition.replica;
 
 /**
- * How much room a broker's disk has, as far as its replicas act on it. They stop while there is some left, because a
- * write that fails for want of it is a fault like any other, after which a replica has to be opened anew.
+ * The free space level of a broker's disk. Replicas stop writing before the disk is full, because a write that fails
+ * with ENOSPC is a storage fault and forces the replica to be reopened.
  */
 public enum DiskSpace {
-    /** Everything goes on. */
-    AMPLE,
+    /** No restrictions. */
+    NORMAL,
 
-    /** The broker's leaders take no more records. Its followers go on: their leaders' brokers may have room enough. */
+    /**
+     * Leaders on this broker reject new records. Followers keep replicating, because their leaders' brokers may have
+     * enough space.
+     */
     LOW,
 
     /**
-     * Its followers take no more records either, and neither confirm nor hinder: their groups go on with the others. What
-     * room is left is for elections, the journal and the cluster's metadata, which are small.
+     * Followers also stop appending records. They neither acknowledge nor block writes, so their groups continue with
+     * the other members. The remaining space is reserved for small writes: elections, the journal and cluster metadata.
      */
     EXHAUSTED;
 
     boolean leadersTakeRecords() {
-        return this == AMPLE;
+        return this == NORMAL;
     }
 
     boolean followersTakeRecords() {

@@ -10,18 +10,19 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * Linearizable reads before they are served (§6.4 of the Raft dissertation): first Raft is asked what was committed when they
- * came, then they wait until the replica knows all of that. Raft answers each; it gives up after an election timeout.
+ * Pending linearizable reads (ReadIndex, §6.4 of the Raft dissertation). A read first obtains a read index from Raft,
+ * then waits until the replica's commit index reaches it. Raft responds to every request, with a refusal after an
+ * election timeout if necessary.
  */
 final class FreshReads {
     private final int max;
     private final Map<Long, PartitionCommand> asked = new HashMap<>();
-    /** By the index that must be committed here first. */
+    /** Reads keyed by the index that must be committed locally first. */
     private final TreeMap<Long, List<PartitionCommand>> behind = new TreeMap<>();
 
     private int count;
     private long lastReadId;
-    /** What waited for an index up to here did so at the last {@link #giveUp}. */
+    /** The highest index that a read was waiting for at the last {@link #giveUp}. */
     private long waitedAtLast;
 
     FreshReads(int max) {
@@ -32,7 +33,7 @@ final class FreshReads {
         return count >= max;
     }
 
-    /** The number to ask Raft under. */
+    /** Registers a read and returns the id for its ReadIndex request. */
     long add(PartitionCommand read) {
         count++;
         asked.put(++lastReadId, read);
@@ -40,9 +41,9 @@ final class FreshReads {
     }
 
     /**
-     * Raft's answer to a question.
+     * Handles Raft's response to a ReadIndex request.
      *
-     * @param committed how far this replica has come
+     * @param commitIndex the replica's current commit index
      */
     void answered(
             long readId,
@@ -52,7 +53,7 @@ final class FreshReads {
             BiConsumer<PartitionCommand, ReadOutcome.Reason> refused) {
         PartitionCommand read = asked.remove(readId);
         if (read == null) {
-            return; // refused before
+            return; // already rejected
         }
         if (outcome instanceof ReadOutcome.Ready known && known.index() > committed) {
             behind.computeIfAbsent(known.index(), index -> new ArrayList<>()).add(read);
@@ -74,12 +75,15 @@ final class FreshReads {
         }
     }
 
-    /** Whether some wait until this replica has come as far as they need. */
+    /** Returns whether any read is waiting for the local commit index to advance. */
     boolean isBehind() {
         return !behind.isEmpty();
     }
 
-    /** Those that have waited since the last time do so no more: this replica may lack a lot, and others do not. */
+    /**
+     * Removes the reads that have been waiting since the previous call. This replica may be far behind, and another one
+     * can serve them.
+     */
     void giveUp(Consumer<PartitionCommand> each) {
         long last = behind.isEmpty() ? 0 : behind.lastKey();
         committed(waitedAtLast, each);

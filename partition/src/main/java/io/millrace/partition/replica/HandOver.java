@@ -15,14 +15,14 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a replica that leads hands over when it is asked to: looks who can take over, tries the one that was named, or one after
- * the other, and tells what came of it. One request at a time.
+ * Handles leadership transfer requests on a leader. It determines the eligible targets, tries the requested one or each
+ * in turn, and replies with the result. Only one request is handled at a time.
  */
 public final class HandOver {
-    /** Longer than the Raft member takes to answer, whatever the settings: a bound for one that has ended. */
+    /** Longer than the Raft member needs under any settings, so it expires only if the member has stopped. */
     private static final Duration ANSWERED_WITHIN = Duration.ofSeconds(30);
 
-    /** What the replica's actor hears from here, and gives back to {@link #on}. */
+    /** Messages that this class sends to the replica's actor, which must pass them to {@link #on}. */
     public sealed interface Internal extends ReplicaMessage {}
 
     private record StatusKnown(@Nullable RaftStatus status) implements Internal {}
@@ -35,12 +35,14 @@ public final class HandOver {
     private final IntPredicate reachable;
 
     private @Nullable TransferLeadership asked;
-    /** To be tried after the one that is being tried. */
+    /** The targets to try after the current one. */
     private Deque<Integer> next = new ArrayDeque<>();
 
     /**
-     * @param partition makes that those that lead here hand over to different brokers
-     * @param raft the replica's member
+     * Creates the handler for one replica.
+     *
+     * @param partition rotates the order of targets, so that the leaders on one broker transfer to different brokers
+     * @param raft the replica's Raft actor
      * @param reachable whether a broker is a reachable member of the cluster
      */
     public HandOver(
@@ -52,8 +54,10 @@ public final class HandOver {
     }
 
     /**
-     * @param leads whether the replica leads, be it ready or not
-     * @param leader that it knows of
+     * Starts a transfer, or rejects the request.
+     *
+     * @param isLeader whether the replica is the leader, even if it is not ready yet
+     * @param leader the leader known to the replica
      */
     public void begin(TransferLeadership request, boolean leads, OptionalInt leader) {
         if (!leads) {
@@ -85,7 +89,7 @@ public final class HandOver {
         } else if (event instanceof Tried tried && tried.outcome() != null) {
             end(request, failureOf(tried.outcome()));
         } else {
-            end(request, TransferFailure.NOBODY); // its member has ended
+            end(request, TransferFailure.NO_ELIGIBLE_REPLICA); // the Raft member has stopped
         }
     }
 
@@ -98,7 +102,7 @@ public final class HandOver {
         if (objection.isPresent()) {
             end(request, objection.get());
         } else if (able.isEmpty()) {
-            end(request, TransferFailure.NOBODY);
+            end(request, TransferFailure.NO_ELIGIBLE_REPLICA);
         } else {
             next = new ArrayDeque<>(able);
             tryNext();
@@ -128,13 +132,13 @@ public final class HandOver {
     private static TransferFailure failureOf(TransferOutcome outcome) {
         if (outcome instanceof TransferOutcome.Refused refused) {
             return switch (refused.reason()) {
-                case NOT_LEADER -> TransferFailure.NOBODY;
+                case NOT_LEADER -> TransferFailure.NO_ELIGIBLE_REPLICA;
                 case TRANSFERRING -> TransferFailure.BUSY;
                 case NOT_A_VOTER -> TransferFailure.NOT_A_VOTER;
-                case UNCHANGED -> TransferFailure.LEADS_ALREADY;
+                case UNCHANGED -> TransferFailure.ALREADY_LEADER;
                 case SILENT -> TransferFailure.UNREACHABLE;
             };
         }
-        return TransferFailure.NOT_TAKEN;
+        return TransferFailure.TRANSFER_TIMED_OUT;
     }
 }

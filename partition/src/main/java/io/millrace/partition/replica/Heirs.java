@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.IntPredicate;
 
-/** Who can take leadership over at once, as its leader sees the group. */
+/** The members that can take over leadership immediately, according to the leader's view of the group. */
 final class Heirs {
     private final RaftStatus leader;
     private final IntPredicate reachable;
@@ -19,11 +19,11 @@ final class Heirs {
         this.reachable = reachable;
     }
 
-    /** Why this broker cannot; empty if it can. */
+    /** Returns why this broker cannot take over, or empty if it can. */
     Optional<TransferFailure> objectionTo(int broker) {
         RaftStatus.Peer peer = leader.peers().get(new NodeId(broker));
         if (leader.self().value() == broker) {
-            return Optional.of(TransferFailure.LEADS_ALREADY);
+            return Optional.of(TransferFailure.ALREADY_LEADER);
         } else if (peer == null || !peer.voter()) {
             return Optional.of(TransferFailure.NOT_A_VOTER);
         } else if (!reachable.test(broker)) {
@@ -32,7 +32,10 @@ final class Heirs {
         return hasCaughtUp(peer) ? Optional.empty() : Optional.of(TransferFailure.BEHIND);
     }
 
-    /** All that can, beginning at another one for each turn, so that the leaders of a broker that stops are spread. */
+    /**
+     * Returns all eligible brokers, rotated by the given amount so that the leaderships of a stopping broker are spread
+     * out.
+     */
     List<Integer> inTurn(int turn) {
         List<Integer> able = new ArrayList<>(leader.peers().keySet().stream()
                 .map(NodeId::value)
@@ -44,7 +47,7 @@ final class Heirs {
         return able;
     }
 
-    /** Has on its disk what is committed, or what it lacks of the log is on its way. */
+    /** Returns whether the peer has all committed entries on disk, or all its missing entries are in flight. */
     private boolean hasCaughtUp(RaftStatus.Peer peer) {
         boolean isOnItsWay = peer.nextIndex() > leader.lastPosition().index();
         return !peer.probing() && (isOnItsWay || peer.matchIndex() >= leader.commitIndex());

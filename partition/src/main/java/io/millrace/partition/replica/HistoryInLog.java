@@ -6,16 +6,16 @@ import io.millrace.partition.state.WriteHistory.Logged;
 import java.util.List;
 
 /**
- * What a piece of the log says of what was written.
+ * The producer state and truncation decisions found in a range of the log.
  *
- * @param trims decisions to trim the log
- * @param lastIndex of the piece
- * @param sizeBytes of what was read for it
+ * @param truncations the decisions to truncate the log prefix
+ * @param lastIndex the last index of the range
+ * @param sizeBytes the payload bytes that were read
  */
 record HistoryInLog(List<Logged> writes, List<Entry> trims, long lastIndex, long sizeBytes) {
     static HistoryInLog of(List<Entry> entries) {
         if (entries.isEmpty()) {
-            throw new IllegalArgumentException("no entries where some are known to be");
+            throw new IllegalArgumentException("Log read returned no entries for a non-empty range");
         }
         return new HistoryInLog(
                 LoggedWrites.in(entries),

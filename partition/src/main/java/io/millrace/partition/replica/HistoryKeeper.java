@@ -19,15 +19,15 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a replica's {@link ReplicaHistory}, with what that needs of the disk: the latest snapshot that was saved, what the log says since then,
- * and a new snapshot from time to time. Belongs to one {@link PartitionActor}, which gives the events back that this has sent to
- * it, and hears what comes of them.
+ * Manages a replica's {@link ReplicaHistory} and its disk I/O. It loads the latest producer state snapshot, replays the
+ * log from there, and periodically writes a new snapshot. It belongs to one {@link PartitionActor}, which passes the
+ * events sent by this class back to it and receives the callbacks.
  */
 final class HistoryKeeper {
     private static final int READ_BYTES = 4 << 20;
     private static final int WINDOW_SHARE = 4;
 
-    /** Something that was asked of the disk has ended. */
+    /** The completion of a disk operation. */
     sealed interface Event extends ReplicaMessage {}
 
     private record Loaded(int logs, HistorySnapshots.@Nullable Snapshot snapshot, @Nullable Throwable failure)
@@ -37,18 +37,18 @@ final class HistoryKeeper {
 
     private record Saved(@Nullable Throwable failure) implements Event {}
 
-    /** The replica. */
+    /** Callbacks to the replica. */
     interface Owner {
-        /** The table says more than before: perhaps all. */
+        /** Called when more of the producer state has been loaded, possibly all of it. */
         void advanced();
 
-        /** A decision to trim the log, which may not have been carried out before the last start. */
+        /** Called for a prefix truncation decision that may not have been executed before the last restart. */
         void foundTrim(Entry trim);
 
-        /** The log is damaged where it had to be read. */
+        /** Called when replay hits a corrupted part of the log. */
         void damaged(String problem);
 
-        /** The replica cannot go on. */
+        /** Called when the replica cannot continue. */
         void failed(String problem);
     }
 
@@ -57,21 +57,24 @@ final class HistoryKeeper {
     private final Optional<DedupBounds> bounds;
     private final Disk disk;
     private final Executor blocking;
-    /** So much is read, at most, to know the history again after a start, and a little more. */
+    /** The log bytes between snapshots, which roughly bounds the replay after a restart. */
     private final long snapshotBytes;
 
     private final Owner owner;
 
-    /** Both null until the log is open. */
+    /** This field and the next are null until the log is open. */
     private @Nullable ReplicaLog log;
 
     private @Nullable ReplicaHistory replicaHistory;
 
-    /** How many logs there have been, so to speak: what was asked about an earlier one is of no use. */
+    /** Incremented whenever the log is replaced, so that results for an earlier log are ignored. */
     private int logs;
 
     private boolean beingRead;
-    /** The present one is damaged where it had to be read: what comes to it would only be kept. */
+    /**
+     * Set when replay hit corruption. Appends are then ignored until the log is replaced, because they would only
+     * accumulate.
+     */
     private boolean awaitsOtherLog;
 
     private CompletableFuture<?> saving = CompletableFuture.completedFuture(null);
@@ -79,9 +82,11 @@ final class HistoryKeeper {
     private long bytesSinceSaved;
 
     /**
-     * @param bounds of the comparison by content, if there is one
-     * @param blocking where the disk is waited for
-     * @param snapshotBytes of the log, from one snapshot to the next
+     * Creates the manager for one replica.
+     *
+     * @param bounds the limits of content deduplication, or empty if it is off
+     * @param blocking the executor for disk I/O
+     * @param snapshotBytes the log bytes between two snapshots
      */
     HistoryKeeper(
             ActorContext<ReplicaMessage> actor,
@@ -100,29 +105,29 @@ final class HistoryKeeper {
         this.owner = owner;
     }
 
-    // -------------------------------------------------------------------------------------------------- what is known
+    // Queries
 
-    /** Whether everything is known that the log says. */
+    /** Returns whether the state reflects the whole log. */
     boolean isComplete() {
         return replicaHistory().isComplete();
     }
 
-    /** Whether it needs no committed entry of the log any more. */
+    /** Returns whether all committed entries have been replayed. */
     boolean hasAllCommitted() {
         return replicaHistory().hasAllCommitted();
     }
 
-    /** @throws IllegalStateException unless it is complete */
+    /** @throws IllegalStateException if the state is not fully loaded */
     WriteHistory complete() {
         return replicaHistory().complete();
     }
 
-    /** What was proposed here and did not arrive in the log never will. */
+    /** Discards proposed writes that did not reach the log and never will. */
     void abandonProposed() {
         replicaHistory().abandonProposed();
     }
 
-    // ------------------------------------------------------------------------------------------- what the log becomes
+    // Log events
 
     void started(RaftEvent.Started started) {
         log = started.log();
@@ -150,7 +155,8 @@ final class HistoryKeeper {
 
     void truncated(long fromIndex) {
         if (fromIndex <= replicaHistory().committedIndex()) {
-            // Committed once, and lost by a majority since (decision 013): what is known of these entries is void.
+            // These entries were committed, but a majority has since lost them (decision 013). Rebuild the state
+            // without them.
             beginAfter(fromIndex - 1, log().startSnapshot());
         } else {
             replicaHistory().truncated(fromIndex);
@@ -171,9 +177,9 @@ final class HistoryKeeper {
         load(lastIndex, logStart);
     }
 
-    // ------------------------------------------------------------------------------------------------------- the disk
+    // Disk I/O
 
-    /** One that was sent to the actor. */
+    /** Handles an event that this class sent to the actor. */
     void on(Event event) {
         if (event instanceof Loaded loaded && loaded.logs() == logs) {
             onLoaded(loaded);
@@ -184,7 +190,7 @@ final class HistoryKeeper {
         }
     }
 
-    /** @param logStart what stands for the entries before the log's first: not kept, since it may be megabytes */
+    /** @param logStart the snapshot that precedes the first log entry; not retained, because it can be megabytes */
     private void load(long lastIndex, CompletionStage<Optional<Snapshot>> logStart) {
         int asked = logs;
         actor.pipeToSelf(
@@ -201,7 +207,7 @@ final class HistoryKeeper {
         } else if (snapshot == null) {
             owner.failed("cannot open the log's directory: " + loaded.failure());
         } else if (snapshot.index() > replicaHistory().lastFound()) {
-            load(replicaHistory().lastFound(), log().startSnapshot()); // cut off meanwhile
+            load(replicaHistory().lastFound(), log().startSnapshot()); // the log was truncated in the meantime
         } else {
             replicaHistory().restored(snapshot.history(), snapshot.index());
             readOn();
@@ -209,7 +215,7 @@ final class HistoryKeeper {
         }
     }
 
-    /** Reads on, if the table lacks entries that are committed; one piece at a time. */
+    /** Reads the next range of committed entries that the state lacks. At most one read is in flight. */
     private void readOn() {
         Optional<ReplicaHistory.Range> range =
                 beingRead ? Optional.empty() : replicaHistory().toRead();
@@ -225,7 +231,8 @@ final class HistoryKeeper {
         HistoryInLog found = read.found();
         Optional<String> damaged = LogDamage.in(read.failure());
         if (damaged.isPresent()) {
-            // It stays "being read": it cannot serve, and need not read again, until it has another log.
+            // Leave the read marked as in progress. The replica cannot serve, and must not retry, until its log is
+            // replaced.
             awaitsOtherLog = true;
             owner.damaged(damaged.get());
             return;
@@ -258,7 +265,10 @@ final class HistoryKeeper {
         }
     }
 
-    /** On the dispatcher for blocking I/O; and the replica has not ended before: nobody expects new files where a replica was. */
+    /**
+     * Runs a task in a child actor on the blocking I/O dispatcher. The replica cannot terminate before its children, so
+     * no files appear after it has stopped.
+     */
     private void runInChild(Runnable task) {
         actor.spawnAnonymous(
                 Behaviors.setup(child -> {
@@ -268,7 +278,7 @@ final class HistoryKeeper {
                 DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
     }
 
-    /** Snapshots of large windows are rare enough to be a small part of what is written. */
+    /** Scales the interval with the deduplication window, so that snapshots stay a small share of all writes. */
     private long bytesUntilSaved() {
         return Math.max(
                 snapshotBytes, WINDOW_SHARE * replicaHistory().complete().windowBytes());
@@ -277,7 +287,7 @@ final class HistoryKeeper {
     private void onSaved(Saved saved) {
         beingSaved = false;
         if (saved.failure() != null) {
-            actor.getLog().warn("{} cannot save its history: a start will take longer", id, saved.failure());
+            actor.getLog().warn("{} cannot save a producer state snapshot; the next start will take longer", id, saved.failure());
         }
     }
 
@@ -290,7 +300,7 @@ final class HistoryKeeper {
                 snapshot.position().index(), PartitionStateMachine.historyIn(snapshot.state(), bounds));
     }
 
-    /** Blocks. */
+    /** Blocks on disk I/O. */
     private HistorySnapshots snapshots() {
         try {
             return new HistorySnapshots(disk.storageOf(id), bounds);

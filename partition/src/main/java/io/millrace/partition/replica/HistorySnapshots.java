@@ -15,18 +15,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What was written, {@link WriteHistory}, as it was at some committed entries, in small files beside the log, so that a start need not read
- * the log from its beginning. They save time only: one that is missing or damaged is passed over, and one ahead of the log deleted, and all
- * of it can be found out again from the log.
+ * Snapshots of the {@link WriteHistory} at committed indexes, stored in small files next to the log so that a restart
+ * need not replay the whole log. They are only an optimization, because the state can be rebuilt from the log. A
+ * missing or corrupted snapshot is skipped, and one that is ahead of the log is deleted.
  *
  * <pre>
- *  producers-&lt;index, 20 digits&gt;.snapshot:  magic, 4: MLPS │ index, 8 │ {@link WriteHistory#toBytes} │ CRC32C of all before, 4
+ * producers-&lt;index, 20 digits&gt;.snapshot:
+ * magic, 4: MLPS │ index, 8 │ {@link WriteHistory#toBytes} │ CRC32C of the preceding bytes, 4
  * </pre>
- *
- * All of it blocks.
+ * All methods block.
  */
 final class HistorySnapshots {
-    /** A history and the entry after which it was like this. */
+    /** The producer state after the entry at {@code index}. */
     record Snapshot(long index, WriteHistory history) {}
 
     private static final Logger LOG = LoggerFactory.getLogger(HistorySnapshots.class);
@@ -34,23 +34,26 @@ final class HistorySnapshots {
     private static final String SUFFIX = ".snapshot";
     private static final int MAGIC = 0x4D4C_5053; // MLPS
     private static final int HEADER_BYTES = Integer.BYTES + Long.BYTES;
-    /** The latest may be ahead of the log after a crash: a leader's disk is not needed for a majority. */
+    /**
+     * After a crash the latest snapshot may be ahead of the log, because an entry can commit before the leader has
+     * flushed it.
+     */
     private static final int KEPT = 2;
 
     private final Storage storage;
     private final Optional<DedupBounds> bounds;
 
-    /** @param bounds as {@link WriteHistory} has them */
+    /** @param bounds the deduplication limits, as in {@link WriteHistory} */
     HistorySnapshots(Storage storage, Optional<DedupBounds> bounds) {
         this.storage = storage;
         this.bounds = bounds;
     }
 
     /**
-     * The latest that is good and within the log. Those ahead of it are deleted: where records may be lost (decision 013), others may take
-     * the place of those that they speak of.
+     * Returns the latest valid snapshot within the log. Snapshots ahead of the log are deleted: if records can be lost
+     * (decision 013), other entries may replace the ones they describe.
      *
-     * @param atStart of the log: what to begin with if there is none
+     * @param atStart the state at the start of the log, returned if there is no usable snapshot
      */
     Snapshot latest(Snapshot atStart, long lastIndex) {
         try {
@@ -66,15 +69,15 @@ final class HistorySnapshots {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("Cannot read the snapshots of producers in {}: the log is read instead", storage, e);
+            LOG.warn("Cannot read the producer state snapshots in {}; replaying the log instead", storage, e);
         }
         return atStart;
     }
 
     /**
-     * Writes one that is durable when this returns, and deletes those that are not needed any more.
+     * Writes a snapshot durably and deletes older ones that are no longer needed.
      *
-     * @throws UncheckedIOException if the disk does not do as it should
+     * @throws UncheckedIOException on an I/O error
      */
     void write(Snapshot snapshot) {
         try {
@@ -102,7 +105,7 @@ final class HistorySnapshots {
         }
     }
 
-    /** When the log gets other entries. */
+    /** Deletes all snapshots. Called when the log's contents are replaced. */
     static void deleteAll(Storage storage) throws IOException {
         for (String name : names(storage)) {
             storage.delete(name);
@@ -113,7 +116,7 @@ final class HistorySnapshots {
         return names(storage);
     }
 
-    /** The latest first. */
+    /** Returns the snapshot file names, newest first. */
     private static List<String> names(Storage storage) throws IOException {
         return storage.list().stream()
                 .filter(name -> name.startsWith(PREFIX) && name.endsWith(SUFFIX))
@@ -131,7 +134,7 @@ final class HistorySnapshots {
         if (all.length < HEADER_BYTES + Integer.BYTES
                 || bytes.getInt(0) != MAGIC
                 || bytes.getInt(all.length - Integer.BYTES) != crcOf(all)) {
-            LOG.warn("{} in {} is damaged: it is not used", name, storage);
+            LOG.warn("Ignoring corrupted snapshot {} in {}", name, storage);
             return Optional.empty();
         }
         byte[] history = new byte[all.length - HEADER_BYTES - Integer.BYTES];
@@ -140,7 +143,7 @@ final class HistorySnapshots {
             return WriteHistory.wholeFromBytes(history, bounds)
                     .map(whole -> new Snapshot(bytes.getLong(Integer.BYTES), whole));
         } catch (IllegalArgumentException e) {
-            LOG.warn("{} in {} is not used: {}", name, storage, e.getMessage());
+            LOG.warn("Ignoring snapshot {} in {}: {}", name, storage, e.getMessage());
             return Optional.empty();
         }
     }

@@ -3,17 +3,23 @@ package io.millrace.partition.replica;
 import io.millrace.partition.raft.RaftCore;
 import java.util.Optional;
 
-/** Looks, once a second, which members of a group have what its leader knew to be committed a second before. */
+/**
+ * Tracks the in-sync replicas of a group. Once per second it checks which members have everything that the leader had
+ * committed one second earlier.
+ */
 final class InSyncWatch {
     private static final long LOOK_EVERY_MILLIS = 1_000;
 
-    /** As it was told. */
+    /** The last result reported. */
     private RaftEvent.MembersInSync told = new RaftEvent.MembersInSync(0, 0);
 
     private long committedAtLastLook;
     private long lookAgainMillis = Long.MIN_VALUE;
 
-    /** What is to be told now. Before a group falls asleep, when there is no deadline any more, it looks for the last time. */
+    /**
+     * Returns the in-sync counts if they have changed. A quiesced group has no timers, so it is checked one last time
+     * regardless of the interval.
+     */
     Optional<RaftEvent.MembersInSync> look(RaftCore core, long nowMillis) {
         if (nowMillis < lookAgainMillis && !core.isQuiesced()) {
             return Optional.empty();
@@ -29,7 +35,7 @@ final class InSyncWatch {
         return Optional.of(found);
     }
 
-    /** It leads from now on: what it knew as a follower does not count. */
+    /** Resets the tracker on becoming leader. The commit index seen as a follower does not count. */
     void restart() {
         committedAtLastLook = 0;
         lookAgainMillis = Long.MIN_VALUE;

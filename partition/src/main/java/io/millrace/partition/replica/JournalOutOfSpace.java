@@ -3,13 +3,16 @@ package io.millrace.partition.replica;
 import akka.actor.typed.ActorSystem;
 
 /**
- * Published to the event stream when the journal could not be written because there was no room on the disk. Whether it keeps
- * what is written to it afterwards is not known: it must be closed and opened again first, and with it the whole broker.
+ * Published on the event stream when a journal write fails because the disk is full. Later writes may not be durable,
+ * so the journal must be reopened, which requires restarting the broker.
  *
- * @param problem for people
+ * @param problem a human-readable description
  */
 public record JournalOutOfSpace(String problem) {
-    /** Says so if that is why a {@link RaftActor} has failed; before its owner says anything else. */
+    /**
+     * Publishes the event if a full disk caused this {@link RaftActor} failure. The owner must call this before it
+     * reports anything else.
+     */
     public static void publishIfIn(Throwable failure, ActorSystem<?> system) {
         if (OutOfSpace.isIn(failure)) {
             system.classicSystem().eventStream().publish(new JournalOutOfSpace(String.valueOf(failure.getMessage())));

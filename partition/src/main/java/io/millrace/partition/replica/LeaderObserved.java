@@ -5,12 +5,12 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * A replica tells its own broker who leads its partition, each time that changes.
+ * Sent by a replica to its own broker whenever the partition's leader changes.
  *
- * @param replica who says so
- * @param term of that knowledge; a later term is newer
- * @param leader empty while none is known
- * @param leaderRef where the leader takes requests; present only if {@code replica} itself leads and is ready
+ * @param replica the reporting replica
+ * @param term the term of the observation; a higher term supersedes a lower one
+ * @param leader empty while no leader is known
+ * @param leaderRef the actor that accepts requests; present only if {@code replica} itself is the leader and is ready
  */
 public record LeaderObserved(
         ReplicaId replica, long term, OptionalInt leader, Optional<ActorRef<PartitionCommand>> leaderRef) {}

@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 
-/** The partitions that one broker leads, each with what passes there. For any thread. */
+/** The partitions that this broker leads, with their load meters. Thread-safe. */
 public final class LedPartitions {
     private final Map<ReplicaId, LoadMeter> led = new ConcurrentHashMap<>();
 

@@ -5,8 +5,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What has passed through one replica while it led, counted since the replica was started. Its actor alone counts, as plainly as with
- * a field; any thread may look, and sees what was counted a moment ago.
+ * Counters for the traffic that a replica has served as leader since it started. Only the replica's actor writes them,
+ * at the cost of a plain field write. Any thread may read them and may see slightly stale values.
  */
 public final class LoadMeter {
     private final AtomicLong bytesIn = new AtomicLong();
@@ -37,12 +37,12 @@ public final class LoadMeter {
         counter.lazySet(counter.getPlain() + more);
     }
 
-    /** Of records that producers sent and that were taken, whether they were written, or had been before. */
+    /** Returns the bytes of accepted produce requests, including duplicates. */
     public long bytesIn() {
         return bytesIn.get();
     }
 
-    /** Of records that consumers got; what goes to the other members is not counted. */
+    /** Returns the bytes fetched by consumers. Replication traffic is not counted. */
     public long bytesOut() {
         return bytesOut.get();
     }
@@ -51,13 +51,13 @@ public final class LoadMeter {
         return requests.get();
     }
 
-    /** Of its log. */
+    /** Returns the size of the log. */
     public long sizeBytes() {
         ReplicaLog opened = log;
         return opened == null ? 0 : opened.sizeBytes();
     }
 
-    /** Other members that are not known to have what was committed a second ago. */
+    /** Returns the number of other members not known to have everything that was committed a second ago. */
     public int behind() {
         return behind.get();
     }

@@ -5,11 +5,11 @@ import io.millrace.partition.log.UnreadableException;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Tells damage of a log from other reasons why a read of it failed. */
+/** Distinguishes log corruption from other read failures. */
 public final class LogDamage {
     private LogDamage() {}
 
-    /** What is damaged; empty if nothing is. */
+    /** Returns a description of the corruption behind this failure, or empty if it has another cause. */
     public static Optional<String> in(@Nullable Throwable failure) {
         for (Throwable each = failure; each != null; each = each.getCause()) {
             if (each instanceof LogCorruptedException || each instanceof UnreadableException) {

@@ -15,11 +15,11 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads what other members lack of a leader's log, and sends it: at once, or when their turn has come, if they catch up. Part of {@link RaftMember}, which
- * steps the core with what this gives back.
+ * Reads the entries and snapshots that followers lack from the leader's log and sends them. Sends to catching-up
+ * members are throttled. Part of {@link RaftMember}, which feeds the returned inputs to the Raft core.
  */
 final class LogSender {
-    /** Something that was begun here goes on. */
+    /** The continuation of an operation started by this class. */
     sealed interface Event extends RaftCommand.Internal {}
 
     private record EntriesRead(Output.Replicate asked, List<Entry> entries, @Nullable Throwable failure)
@@ -28,7 +28,7 @@ final class LogSender {
     private record SnapshotRead(Output.SendSnapshot asked, @Nullable Payload snapshot, @Nullable Throwable failure)
             implements Event {}
 
-    /** Its turn has come. */
+    /** A throttled send that may now be ready. */
     private record SendEntries(Output.Replicate asked) implements Event {}
 
     private record SendPiece(Output.SendSnapshot asked) implements Event {}
@@ -58,17 +58,17 @@ final class LogSender {
         this.throttle = new CatchUpThrottle(context, timers, actor.getSelf(), this::catchesUp);
     }
 
-    /** Then it is slowed down: all that catch up from this broker may take so much together. */
+    /** Returns whether sends to this member count against the broker-wide reassignment throttle. */
     private boolean catchesUp(NodeId member) {
         return !group.id().isOfMetadata() && !core.membership().isVoter(member);
     }
 
-    /** Whoever has caught up is not held back any more. */
+    /** Releases the delayed sends of members that have caught up. */
     void letGo() {
         throttle.letGo();
     }
 
-    /** What was sent, if the entries were in memory; else that comes later, by way of an event. */
+    /** Sends entries. Returns the result if they were sent from the cache; otherwise the result follows in an event. */
     Optional<Input> send(Output.Replicate asked) {
         boolean isRecent = log.hasInMemory(asked.firstIndex());
         return throttle.mustWait(asked.to(), isRecent, new SendEntries(asked)) ? Optional.empty() : readAndSend(asked);

@@ -13,16 +13,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Record batches that follow each other, as they lie in a log: what a fetch is answered with. They are not copied together,
- * so there is a piece for each log entry, unless these are small. Or they stay in the log's files, to be sent from there.
+ * Consecutive record batches from a log, as returned by a fetch. To avoid copying, the slice has one chunk per log
+ * entry, unless the entries are small. Alternatively it refers to the log's files, for a zero-copy send.
  */
 public final class LogSlice {
     public static final LogSlice EMPTY = new LogSlice(List.of());
 
-    /** Passing a piece on costs about as much as copying so many bytes. */
+    /** Handling a separate chunk costs about as much as copying this many bytes. */
     private static final int PIECE_BYTES_MIN = 16 << 10;
 
-    /** What is less than this part of its entry is copied. */
+    /** A chunk is copied if it is smaller than its entry's array divided by this number. */
     private static final int COPIED_PART = 8;
 
     private static final OffsetReader OFFSETS = OffsetReader.recordBatches();
@@ -47,15 +47,15 @@ public final class LogSlice {
         return new LogSlice(files);
     }
 
-    /** Of one piece. */
+    /** Returns a slice with a single chunk. */
     public static LogSlice of(Payload batches) {
         return batches.sizeBytes() == 0 ? EMPTY : new LogSlice(List.of(batches));
     }
 
     /**
-     * The batches from the one that holds {@code offset} on.
+     * Returns the batches starting with the one that contains {@code offset}.
      *
-     * @param maxBytes not more, but at least one batch
+     * @param maxBytes the size limit; at least one batch is returned even if it is larger
      */
     static LogSlice from(List<Entry> entries, long offset, int maxBytes) {
         List<Payload> pieces = new ArrayList<>(entries.size());
@@ -93,7 +93,7 @@ public final class LogSlice {
                 : new LogSlice(pieces);
     }
 
-    /** A small one is copied: it would keep all of its entry in memory, as long as a client takes to read it. */
+    /** Copies a small chunk, which would otherwise keep its whole entry in memory until the client has read it. */
     private static Payload pieceOf(Payload entry, int from, int bytes) {
         Payload piece = entry.slice(from, bytes);
         return bytes < entry.array().length / COPIED_PART ? Payload.wrap(piece.toByteArray()) : piece;
@@ -113,12 +113,12 @@ public final class LogSlice {
         return RecordBatches.iterate(Bytes.wrap(payload.array(), payload.arrayOffset(), payload.sizeBytes()));
     }
 
-    /** Whole batches each, none of them empty; none at all if they are in {@link #files()}. */
+    /** Returns non-empty chunks of whole batches. The list is empty if the batches are in {@link #files()}. */
     public List<Payload> pieces() {
         return pieces;
     }
 
-    /** Null unless whoever fetched takes them so. */
+    /** Returns the file regions, or null unless the fetch allowed a zero-copy response. */
     public @Nullable FileSlice files() {
         return files;
     }
@@ -137,12 +137,12 @@ public final class LogSlice {
         return batches;
     }
 
-    /** The offset of the first record; only if there is one. */
+    /** Returns the offset of the first record. The slice must not be empty. */
     public long baseOffset() {
         return files != null ? files.baseOffset() : OFFSETS.baseOffset(pieces.get(0));
     }
 
-    /** The offset that follows the last record; only if there is one. */
+    /** Returns the offset after the last record. The slice must not be empty. */
     public long nextOffset() {
         if (files != null) {
             return files.nextOffset();
@@ -151,7 +151,7 @@ public final class LogSlice {
         return OFFSETS.nextOffset(last, OFFSETS.baseOffset(last));
     }
 
-    /** By content, however it is cut into pieces. */
+    /** Compares by content, regardless of chunk boundaries. */
     @Override
     public boolean equals(Object other) {
         return other instanceof LogSlice that

@@ -27,112 +27,120 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The one writer of a replica's log, on the dispatcher for blocking I/O, or on a thread of links that has time for it.
+ * The single writer of a replica's log. It runs on the blocking I/O dispatcher.
  *
- * <p>Group commit: entries wait for a flush that queues up behind whatever else has come meanwhile, so that one append and one force
- * serve all of it. Where the {@link FlushPolicy} does not wait for the disk, a flush after records alone is only an answer, and the force
- * comes later, if it has a time. The first failure is the last word: nothing is written after it.
+ * <p>Group commit: entries wait for a flush message that queues behind any other pending writes, so that one append and
+ * one fsync cover them all. If the {@link FlushPolicy} does not require an fsync, a flush of only records is
+ * acknowledged immediately, and the fsync follows after the policy's interval, if it has one. Nothing is written after
+ * the first failure.
  */
 final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     sealed interface Command {}
 
     /**
-     * Cut from {@code truncateFrom} on, then write {@code entries}.
+     * Truncates the log from {@code truncateFrom}, then appends {@code entries}.
      *
-     * @param epoch given back with {@link Durable}
+     * @param epoch echoed in {@link Durable}
      */
     record Write(long epoch, OptionalLong truncateFrom, List<Entry> entries) implements Command {}
 
     /**
-     * Drop everything, and begin anew after the snapshot.
+     * Discards the whole log and restarts it after the snapshot.
      *
      * @param epoch as in {@link Write}
      */
     record Reset(long epoch, Snapshot snapshot) implements Command {}
 
-    /** Drop the entries that the snapshot stands for. */
+    /** Deletes the entries that the snapshot covers. */
     record Trim(Snapshot snapshot) implements Command {}
 
-    /** Begin a new segment, unless the present one is empty. */
+    /** Starts a new segment, unless the active one is empty. */
     enum Roll implements Command {
         INSTANCE
     }
 
-    /** Begin a log where there is none. */
+    /** Creates the log if none exists. */
     enum Begin implements Command {
         INSTANCE
     }
 
-    /** What is as safe as the policy has it, and no safer. */
+    /** Entry types that follow the flush policy. All others are always fsynced. */
     private static final Set<EntryType> LIKE_RECORDS = EnumSet.of(EntryType.DATA, EntryType.DIGEST, EntryType.TIME);
 
     private enum Flush implements Command {
         INSTANCE
     }
 
-    /** What was written and not forced has waited long enough. */
+    /** The flush interval has elapsed for writes that are not fsynced yet. */
     enum ForceDue implements Command {
         INSTANCE
     }
 
-    /** No entry has followed for a while that would say that the last one was forced. */
+    /** Time to write the flush marker, because no later entry has recorded that the last one was fsynced. */
     private enum MarkDue implements Command {
         INSTANCE
     }
 
-    /** From now on; what was not forced until now is if the policy demands it. */
+    /** Changes the flush policy. Earlier writes are fsynced if the new policy requires it. */
     record SetPolicy(FlushPolicy policy) implements Command {}
 
-    /** Close the files, delete them, and stop. */
+    /** Closes and deletes the files, then stops. */
     enum Delete implements Command {
         INSTANCE
     }
 
-    /** Close the files, put them out of the way, and stop. */
+    /** Closes and quarantines the files, then stops. */
     enum SetAside implements Command {
         INSTANCE
     }
 
-    /** What the writer tells the {@link RaftActor}. */
+    /** Notifications from the writer to the {@link RaftActor}. */
     sealed interface Event {}
 
     /**
-     * @param begun whether it was not there before
-     * @param start what stands for the entries before the log's first; empty if there never were any
+     * The log is open.
+     *
+     * @param created whether the log was newly created
+     * @param start the snapshot that precedes the first entry; empty if the log was never truncated
      */
     record Opened(SegmentedLog log, boolean begun, Optional<Snapshot> start) implements Event {}
 
-    /** There is no log; it waits for {@link Begin}, or to be stopped. */
+    /** No log exists. The writer waits for {@link Begin} or to be stopped. */
     record Absent(LostDisk.LogFound found) implements Event {}
 
-    /** The log is as durable as it has to be up to here, as of the last {@link Write}, which had that epoch. */
+    /**
+     * The log is as durable as the policy requires up to this position. The epoch is that of the last {@link Write}.
+     */
     record Durable(long epoch, LogPosition position) implements Event {}
 
-    /** After a {@link Trim}: the log begins after this position. */
+    /** The response to {@link Trim}. The log now starts after this position. */
     record Trimmed(LogPosition start) implements Event {}
 
     /**
-     * Nothing more will be written.
+     * The writer has failed and writes nothing more.
      *
-     * @param outOfSpace for want of room, and for no other reason
+     * @param outOfSpace whether a full disk was the only cause
      */
     record Failed(String problem, boolean outOfSpace) implements Event {}
 
-    /** Where the log is. All of it blocks. */
+    /** The storage location of the log. All methods block. */
     interface Place {
-        /** Opens the log that is there, or tells that there is none. */
+        /** Opens the existing log, or reports that there is none. */
         Event open() throws IOException;
 
         Opened begin() throws IOException;
 
-        /** What was saved of the entries' meaning does not speak of those that come now. */
+        /** Deletes the producer state snapshots, which do not describe the entries that follow a reset. */
         void forgetHistory() throws IOException;
 
-        /** Nobody may have it open. */
+        /** Quarantines the log, which must be closed. */
         void setAside() throws IOException;
     }
 
-    /** Until then nobody but the next entry tells that the last one was forced: whoever waits for that need not wait for the mark as well. */
+    /**
+     * Delay before the flush marker is written, so that acknowledgements need not wait for it. Until then, only a
+     * following entry records that the last one was fsynced.
+     */
     private static final Duration MARK_DELAY = Duration.ofMillis(100);
 
     private final TimerScheduler<Command> timers;
@@ -141,18 +149,21 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private final ActorRef<Event> listener;
     private final LongConsumer forcedNanos;
     private @Nullable SegmentedLog log;
-    /** Not in the log yet: they go there with the next flush, or before any other change. */
+    /** Entries to append at the next flush, or before any other change to the log. */
     private final List<Entry> gathered = new ArrayList<>();
 
     private boolean flushScheduled;
-    /** Something was written that does not count before it is on disk. */
+    /** Whether an entry was written that must be flushed before it is reported. */
     private boolean mustForce;
-    /** Since the wait for {@link MarkDue} began: the log is busy, and a mark would only be overwritten. */
+    /**
+     * Whether another fsync happened since the {@link MarkDue} timer started. The log is then busy, and a marker would
+     * only be overwritten.
+     */
     private boolean forcedAgain;
 
     private long epoch;
 
-    /** @param forcedNanos is told how long each force of records took */
+    /** @param fsyncNanos receives the duration of each fsync */
     static Behavior<Command> create(
             Place place, FlushPolicy policy, ActorRef<Event> listener, LongConsumer forcedNanos) {
         return Behaviors.setup(context ->
@@ -208,7 +219,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             log = begun.log();
             listener.tell(begun);
         } catch (IOException | RuntimeException e) {
-            fail("cannot begin a log", e);
+            fail("cannot create the log", e);
         }
         return this;
     }
@@ -218,7 +229,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private Behavior<Command> onWrite(Write write) {
-        // What is cut is gone from the disk when the cut returns.
+        // The truncation is durable when the call returns.
         write.truncateFrom().ifPresent(index -> change(write.epoch(), open -> open.truncateFrom(index)));
         if (log != null) {
             gathered.addAll(write.entries());
@@ -263,7 +274,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     private void attempt(Change change) {
         SegmentedLog open = log;
         if (open == null) {
-            return; // failed; already told
+            return; // the failure has already been reported
         }
         try {
             change.of(open);
@@ -325,7 +336,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         timers.startSingleTimer(MarkDue.INSTANCE, MARK_DELAY);
     }
 
-    /** Up to where the log is on disk now; empty if that failed. */
+    /** Fsyncs the log. Returns the last durable position, or empty on failure. */
     private Optional<LogPosition> force(SegmentedLog open) {
         try {
             long begin = System.nanoTime();
@@ -340,7 +351,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             }
             return Optional.of(last);
         } catch (IOException | RuntimeException e) {
-            fail("cannot force the log to disk", e);
+            fail("cannot fsync the log", e);
             return Optional.empty();
         }
     }
@@ -363,7 +374,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
         try {
             place.setAside();
         } catch (IOException | RuntimeException e) {
-            fail("cannot set the damaged log aside", e);
+            fail("cannot quarantine the corrupted log", e);
             return this;
         }
         return Behaviors.stopped();
@@ -375,7 +386,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     private void fail(String what, Exception cause) {
-        getContext().getLog().debug("{}", what, cause); // the replica's owner says it, once
+        getContext().getLog().debug("{}", what, cause); // the replica's owner logs the error once
         close();
         listener.tell(new Failed(what + ": " + cause.getMessage(), OutOfSpace.isIn(cause)));
     }
@@ -387,7 +398,7 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
             try {
                 open.close();
             } catch (IOException | RuntimeException e) {
-                getContext().getLog().warn("Closing the log", e);
+                getContext().getLog().warn("Cannot close the log", e);
             }
         }
     }

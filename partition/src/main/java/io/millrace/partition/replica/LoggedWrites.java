@@ -12,11 +12,11 @@ import io.millrace.protocol.record.RecordBatches;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What entries say of what was written, and by whom. */
+/** Extracts the producer state updates from log entries. */
 final class LoggedWrites {
     private LoggedWrites() {}
 
-    /** Of entries whose batches have their offsets. */
+    /** Returns the updates in these entries, whose batches must have offsets assigned. */
     static List<Logged> in(List<Entry> entries) {
         List<Logged> found = new ArrayList<>();
         for (Entry entry : entries) {

@@ -6,40 +6,39 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * Tells, when a member starts, whether it still has all that it ever made durable.
+ * Detects at startup whether a member has lost any of its durable state.
  *
  * <pre>
- *   journal   log            the member
- *   empty     never begun    is new – or, if it did not found the group, has joined
- *   empty     no entries     is new: it stopped before anything happened
- *   empty     entries        has lost its journal
- *   earlier   entries        has lost the end of its journal: no entry is of a term that the journal did not have before
- *   there     never begun    has lost its log, which is begun, durably, before the journal gets anything
- *   there     damaged        has lost part of its log
- *   there     there          has everything
+ * journal   log             conclusion
+ * empty     never created   new member, or a joining one if it did not bootstrap the group
+ * empty     no entries      new member that stopped before anything happened
+ * empty     entries         journal lost
+ * older     entries         journal tail lost: a term is always journaled before its entries are written
+ * present   never created   log lost: the log is created durably before the first journal write
+ * present   corrupted       part of the log lost
+ * present   present         nothing lost
  * </pre>
+ * A journal lost before the log has its first entry goes undetected. At most a vote is forgotten in that case.
  *
- * A journal that is lost before the log has its first entry is not noticed: what may be forgotten then is a vote.
- *
- * <p>What the member is to begin with goes to the journal before a log is begun in the place of the one that is lost: after a
- * crash in between, the log is still found to be lost.
+ * <p>The replacement hard state is journaled before a new log is created, so that the loss is still detected after a
+ * crash between the two steps.
  */
 final class LostDisk {
-    /** What was found in the place of the log. */
+    /** The state in which the log was found. */
     enum LogFound {
         NEVER_BEGUN,
         THERE,
-        /** Damaged, set aside, and begun anew. */
+        /** Corrupted, and quarantined so that a new log can be created. */
         DAMAGED
     }
 
     private LostDisk() {}
 
     /**
-     * What the member is to begin with instead of what its journal says; empty if it has everything.
+     * Returns the hard state to start with instead of the journaled one, or empty if nothing was lost.
      *
-     * @param founder whether it was there when the group was made
-     * @param incarnations draws a random one
+     * @param isBootstrapMember whether the member was part of the group when it was created
+     * @param incarnations supplies a random incarnation
      */
     static Optional<HardState> replacement(
             HardState journal, LogFound found, LogPosition last, boolean founder, LongSupplier incarnations) {

@@ -3,18 +3,18 @@ package io.millrace.partition.replica;
 import java.util.function.LongSupplier;
 
 /**
- * Bounds how many bytes a second the leaders on one broker send to members that catch up, all groups together: so that moving replicas
- * leaves room for clients, and for followers, which are never held back.
+ * A broker-wide limit on the bytes per second that leaders send to catching-up members. It keeps reassignments from
+ * starving clients and voting followers, which are never throttled.
  *
- * <p>A token bucket that may owe: who wants to send takes what it may come to, and waits until what was taken before is paid. So all wait in the
- * order in which they came. Whoever comes to send less gives the rest back. The rate may be another each time. Used by all
- * replicas; time is handed in.
+ * <p>It is a token bucket whose balance may go negative. A sender reserves the most it might send and waits until all
+ * earlier reservations are paid off, so senders proceed in FIFO order. Unused bytes are refunded. The rate may change
+ * at any time. Shared by all replicas; callers supply the time.
  */
 public final class MoveThrottle {
-    /** Nobody waits. */
+    /** The rate that disables throttling. */
     public static final long UNLIMITED = 0;
 
-    /** So much of what was not used is not lost: timers are late by some milliseconds each time. */
+    /** How much unused capacity may accumulate. This compensates for timers that fire a few milliseconds late. */
     private static final long SAVED_MILLIS_MAX = 100;
 
     private final LongSupplier rate;
@@ -22,16 +22,20 @@ public final class MoveThrottle {
     private long givenBackBytes;
     private long countedMillis = Long.MIN_VALUE;
 
-    /** @param rate bytes a second or {@link #UNLIMITED}, asked each time */
+    /**
+     * Creates a throttle.
+     *
+     * @param rate bytes per second or {@link #UNLIMITED}; read on every use
+     */
     public MoveThrottle(LongSupplier rate) {
         this.rate = rate;
     }
 
     /**
-     * Takes that much.
+     * Reserves bytes for a send.
      *
-     * @param nowMillis any clock that does not go back
-     * @return for how many milliseconds to wait before it is sent
+     * @param nowMillis the time on a monotonic clock
+     * @return the milliseconds to wait before sending
      */
     synchronized long take(long bytes, long nowMillis) {
         long bytesPerSecond = rate.getAsLong();
@@ -54,13 +58,13 @@ public final class MoveThrottle {
         return rate.getAsLong();
     }
 
-    /** What was taken and not sent; less than nothing, if more was. */
+    /** Refunds bytes that were reserved but not sent. A negative value charges for extra bytes. */
     synchronized void giveBack(long bytes) {
         balanceBytes += bytes;
         givenBackBytes += bytes;
     }
 
-    /** In all: whoever waits is so much sooner due than he was told. */
+    /** Returns the total refunded so far. Refunds shorten the wait of queued senders. */
     synchronized long givenBackBytes() {
         return givenBackBytes;
     }

@@ -7,21 +7,21 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
 
-/** The logs that are open on one broker, in the order of their replicas' names. For any thread. */
+/** The open logs of a broker, ordered by replica name. Thread-safe. */
 public final class OpenLogs {
     private final ConcurrentSkipListMap<String, OpenLog> logs = new ConcurrentSkipListMap<>();
     private final ReadAhead entriesAhead = new ReadAhead(ReadAhead.PLACES);
     private final CheckedSlices slices = new CheckedSlices(CheckedSlices.PLACES);
 
-    /** @param damaged is told what of the log cannot be read any more; from any thread */
+    /** @param onCorruption receives a description of corruption found in the log; called from any thread */
     record OpenLog(String replica, String topic, SegmentedLog log, Consumer<String> damaged) {}
 
-    /** What those who read from them share. */
+    /** Returns the read-ahead cache shared by all logs. */
     ReadAhead entriesAhead() {
         return entriesAhead;
     }
 
-    /** As {@link #entriesAhead()}, of those whose records stay in files. */
+    /** Returns the counterpart of {@link #entriesAhead()} for zero-copy reads. */
     CheckedSlices slices() {
         return slices;
     }
@@ -34,7 +34,7 @@ public final class OpenLogs {
         logs.remove(replica.entityId());
     }
 
-    /** The first after a name; empty if there is none. */
+    /** Returns the first log whose replica name sorts after the given one, if any. */
     Optional<OpenLog> after(String replica) {
         return Optional.ofNullable(logs.higherEntry(replica)).map(Map.Entry::getValue);
     }
@@ -43,7 +43,7 @@ public final class OpenLogs {
         return logs.size();
     }
 
-    /** What the logs of each topic have on disk, without indexes and what is preallocated. */
+    /** Returns the size of each topic's logs, excluding indexes and preallocated space. */
     public Map<String, Long> sizeBytesByTopic() {
         Map<String, Long> sizes = new HashMap<>();
         logs.values().forEach(open -> sizes.merge(open.topic(), open.log().sizeBytes(), Long::sum));

@@ -3,9 +3,9 @@ package io.millrace.partition.replica;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Tells a full disk, which may have room again, from a disk that fails. */
+/** Distinguishes a full disk, which can recover, from other disk failures. */
 public final class OutOfSpace {
-    /** The operating system's words for ENOSPC and EDQUOT; neither Java nor LevelDB give the number. */
+    /** The operating system's messages for ENOSPC and EDQUOT. Neither Java nor LevelDB exposes the error number. */
     private static final List<String> WORDS = List.of("No space left on device", "Disk quota exceeded");
 
     private OutOfSpace() {}
@@ -19,7 +19,7 @@ public final class OutOfSpace {
         return false;
     }
 
-    /** The same, of a problem that was put into words. */
+    /** Returns whether an error message indicates a full disk. */
     public static boolean isSaidBy(String problem) {
         return WORDS.stream().anyMatch(problem::contains);
     }

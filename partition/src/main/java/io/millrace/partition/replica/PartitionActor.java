@@ -207,7 +207,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         };
     }
 
-    // -------------------------------------------------------------------------------------------------------- requests
+    // Requests
 
     private void onPeerMessage(ReplicaMessage.PeerMessage message) {
         sendIfRunning(new RaftCommand.Deliver(message));
@@ -375,7 +375,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> onRetryOpen() {
-        if (!raftStopped || disk.space() != DiskSpace.AMPLE) {
+        if (!raftStopped || disk.space() != DiskSpace.NORMAL) {
             timers.startSingleTimer(RetryOpen.INSTANCE, supervision.reopenAfter());
             return this;
         }

@@ -6,21 +6,22 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 
 /**
- * What a front door, on this broker or another, asks of a partition's replica. Each is answered by exactly one
- * {@link PartitionReply} with the same {@code requestId}, unless it says otherwise, or the replica or its broker dies first.
+ * A request to a partition replica from the API layer of any broker. Unless noted otherwise, each request gets exactly
+ * one {@link PartitionReply} with the same {@code requestId}, provided that the replica and its broker stay alive.
  */
 public sealed interface PartitionCommand extends ReplicaMessage {
 
     /**
-     * Append these records, all or none. Answers: {@link PartitionReply.Produced}, {@link PartitionReply.SequenceRefused},
-     * {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded}, {@link PartitionReply.DiskFull}, {@link PartitionReply.NotEnoughReplicas}, {@link PartitionReply.OutcomeUnknown},
+     * Appends records atomically. Replies: {@link PartitionReply.Produced}, {@link PartitionReply.SequenceRefused},
+     * {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded}, {@link PartitionReply.DiskFull},
+     * {@link PartitionReply.NotEnoughReplicas}, {@link PartitionReply.OutcomeUnknown},
      * {@link PartitionReply.ReplicaFailed}.
      *
-     * @param batches one or more record batches, or one of an idempotent producer, whose repetition is answered as the
-     *     original was; valid (the front door has checked them), their offsets not yet set. The
-     *     leader writes offsets into these very bytes: the sender must not keep them
-     * @param recordCount in all batches together
-     * @param hashes of the records, {@link ContentHashes}; empty if the partition does not compare them by content
+     * @param batches one or more validated record batches without offsets. An idempotent producer sends exactly one,
+     *     and a retry gets the same reply as the original. The leader assigns offsets in place, so the sender must not
+     *     reuse the bytes.
+     * @param recordCount the total over all batches
+     * @param hashes the {@link ContentHashes} of the records; empty if content deduplication is off
      */
     record Produce(long requestId, Payload batches, int recordCount, Payload hashes, ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
@@ -34,15 +35,16 @@ public sealed interface PartitionCommand extends ReplicaMessage {
     }
 
     /**
-     * Read committed batches. Answers: {@link PartitionReply.Fetched}, {@link PartitionReply.NotLeader},
+     * Reads committed batches. Replies: {@link PartitionReply.Fetched}, {@link PartitionReply.NotLeader},
      * {@link PartitionReply.OffsetOutOfRange}, {@link PartitionReply.Overloaded}, {@link PartitionReply.ReplicaFailed}.
      *
-     * @param offset the first record wanted; the batch that holds it may begin earlier
-     * @param maxBytes stop there, but give at least one batch
-     * @param minBytes answer when there is so much or the wait is over
-     * @param maxWaitMillis 0: answer at once
-     * @param slicedBytesMax in place of {@code maxBytes}, which depends on what memory there is, for what stays in the replica's files
-     *     ({@link LogSlice#files()}); 0: nothing may stay there, as for everybody on another broker
+     * @param offset the first record to read; the batch that contains it may start earlier
+     * @param maxBytes the size limit; at least one batch is returned even if it is larger
+     * @param minBytes the reply is delayed until this much data is available or the wait expires
+     * @param maxWaitMillis the longest delay; 0 to reply immediately
+     * @param zeroCopyBytesMax the size limit for a zero-copy reply ({@link LogSlice#files()}). It replaces
+     *     {@code maxBytes}, which depends on available memory. 0 disables zero-copy, as required for requests from
+     *     other brokers.
      */
     record Fetch(
             long requestId,
@@ -65,7 +67,7 @@ public sealed interface PartitionCommand extends ReplicaMessage {
             this(requestId, offset, maxBytes, minBytes, maxWaitMillis, mode, 0, replyTo);
         }
 
-        /** The same, to be answered only by who has made sure to know everything that is committed. */
+        /** Returns a linearizable copy of this fetch. */
         Fetch linearizable() {
             ReadMode sure = new ReadMode(mode.anyReplica(), true);
             return new Fetch(requestId, offset, maxBytes, minBytes, maxWaitMillis, sure, slicedBytesMax, replyTo);
@@ -83,17 +85,17 @@ public sealed interface PartitionCommand extends ReplicaMessage {
     }
 
     /**
-     * Nobody waits for the answer to this fetch any more; it may come all the same. Not answered itself.
+     * Cancels a fetch. The fetch may still get a reply; this command gets none.
      *
-     * @param replyTo the fetch's
+     * @param replyTo the {@code replyTo} of the fetch
      */
     record AbandonFetch(long requestId, ActorRef<PartitionReply> replyTo) implements PartitionCommand {}
 
     /**
-     * Answers: {@link PartitionReply.Offsets}, {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded},
-     * {@link PartitionReply.ReplicaFailed}.
+     * Looks up offsets. Replies: {@link PartitionReply.Offsets}, {@link PartitionReply.NotLeader},
+     * {@link PartitionReply.Overloaded}, {@link PartitionReply.ReplicaFailed}.
      *
-     * @param timestampMillis also look for the first record that has this timestamp or a later one
+     * @param timestampMillis if present, also finds the first record with this timestamp or a later one
      */
     record GetOffsets(long requestId, OptionalLong timestampMillis, ReadMode mode, ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {
@@ -102,43 +104,45 @@ public sealed interface PartitionCommand extends ReplicaMessage {
         }
     }
 
-    /** Only from the replica's own broker, for what is built upon its partition. */
+    /** Commands that only a coordinator on the replica's own broker may send. */
     sealed interface Local extends PartitionCommand permits ProduceInTerm, TrimBefore {}
 
     /**
-     * Append, if the replica still leads in that term; else it was surely not done ({@link PartitionReply.NotLeader}). For those who
-     * decide by what is in the log, so that nobody else's decisions come between.
+     * Appends records only if the replica is still the leader in this term. Otherwise nothing is written and the reply
+     * is {@link PartitionReply.NotLeader}. This lets a coordinator that decides based on the log's contents exclude
+     * writes by another leader in between.
      */
     record ProduceInTerm(long term, Produce produce) implements Local {}
 
     /**
-     * Records before this offset are needed no longer: whole segments of them go, as retention lets them go. Not
-     * answered; if it is lost, the next one makes up for it.
+     * Declares that records before this offset are no longer needed. Whole segments are deleted, as with retention.
+     * There is no reply; if the command is lost, the next one covers it.
      *
-     * @param term in which the replica leads; else nothing happens
-     * @param nowMillis since 1970
+     * @param term the command is ignored unless the replica is the leader in this term
+     * @param nowMillis the time in epoch milliseconds
      */
     record TrimBefore(long term, long offset, long nowMillis) implements Local {}
 
     /**
-     * For what is built upon the partition, on the broker that leads it, and knows what the bytes mean. Answers:
-     * {@link PartitionReply.Coordinated}, {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded}, {@link PartitionReply.DiskFull},
-     * {@link PartitionReply.OutcomeUnknown}. A replica itself answers that it does not lead.
+     * An opaque request for the coordinator that runs on the partition's leader. Replies:
+     * {@link PartitionReply.Coordinated}, {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded},
+     * {@link PartitionReply.DiskFull}, {@link PartitionReply.OutcomeUnknown}. A replica that receives it directly
+     * replies that it is not the leader.
      *
-     * @param maxWaitMillis the answer may be held back for so long; 0: not at all
+     * @param maxWaitMillis how long the reply may be delayed; 0 to reply immediately
      */
     record Coordinate(long requestId, Payload request, long maxWaitMillis, ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {}
 
     /**
-     * Hand leadership over. Answers: {@link PartitionReply.HandedOver}, {@link PartitionReply.NotHandedOver},
+     * Transfers leadership. Replies: {@link PartitionReply.HandedOver}, {@link PartitionReply.NotHandedOver},
      * {@link PartitionReply.NotLeader}.
      *
-     * @param target the broker that shall lead; empty: any that can
+     * @param target the broker that should become leader; empty for any eligible broker
      */
     record TransferLeadership(long requestId, OptionalInt target, ActorRef<PartitionReply> replyTo)
             implements PartitionCommand {}
 
-    /** Any replica, leader or not, answers with {@link PartitionReply.Status}. */
+    /** Requests a {@link PartitionReply.Status} from any replica, leader or not. */
     record GetStatus(long requestId, ActorRef<PartitionReply> replyTo) implements PartitionCommand {}
 }

@@ -9,17 +9,19 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 
-/** How a replica answers a {@link PartitionCommand}; outcomes are named for what the caller may do next. */
+/** A replica's reply to a {@link PartitionCommand}. The variants differ in what the caller may safely do next. */
 public sealed interface PartitionReply {
     long requestId();
 
     /**
-     * The records are on disk at a majority; they have the offsets from {@code baseOffset} on, but for the duplicates.
+     * The records are committed by a quorum. Except for duplicates, they have consecutive offsets from
+     * {@code baseOffset}.
      *
-     * @param baseOffset -1 if all are duplicates
-     * @param recordCount of the request
-     * @param repeated whether an earlier request wrote them, and this one nothing
-     * @param duplicates records that were not written, by their places: each has the offset of one with the same content
+     * @param baseOffset -1 if all records are duplicates
+     * @param recordCount the number of records in the request
+     * @param repeated whether an earlier request wrote the records, so that this one wrote nothing
+     * @param duplicates the records that were not written, by index in the request, each with the offset of the
+     *     identical record
      */
     record Produced(
             long requestId, long baseOffset, int recordCount, boolean repeated, List<DuplicateRecord> duplicates)
@@ -34,58 +36,67 @@ public sealed interface PartitionReply {
     }
 
     /**
-     * Not done, and never will be: an idempotent producer's batch that is not the next of its sequence.
+     * An idempotent producer's batch is out of sequence. It was not written and never will be.
      *
-     * @param verdict anything but accepted or a duplicate with an offset
+     * @param verdict any verdict other than accepted or a duplicate with a known offset
      */
     record SequenceRefused(long requestId, ProducerBatch batch, SequenceVerdict verdict) implements PartitionReply {}
 
     /**
-     * @param batches whole record batches, the first holding the offset asked for; empty if there was nothing in time
+     * The result of a fetch.
+     *
+     * @param batches whole record batches, the first of which contains the requested offset; empty if no data arrived
+     *     in time
      * @param highWatermark the offset after the last committed record
      */
     record Fetched(long requestId, LogSlice batches, long logStartOffset, long highWatermark)
             implements PartitionReply {
-        /** How the log stands, and nothing of what is in it. */
+        /** Returns a copy with only the offsets and no records. */
         public Fetched withoutBatches() {
             return new Fetched(requestId, LogSlice.EMPTY, logStartOffset, highWatermark);
         }
     }
 
-    /** @param atTimestamp the record that was looked for by its timestamp; empty if there is none, or none was looked for */
+    /**
+     * The result of an offset lookup.
+     *
+     * @param atTimestamp the record found by timestamp; empty if none matches or no timestamp was given
+     */
     record Offsets(long requestId, long logStartOffset, long highWatermark, Optional<TimedOffset> atTimestamp)
             implements PartitionReply {}
 
-    /** From what is built upon the partition. */
+    /** The coordinator's opaque response. */
     record Coordinated(long requestId, Payload answer) implements PartitionReply {}
 
-    /** It leads no more; most likely that broker does, or is about to. */
+    /** The replica is no longer the leader. The given broker is most likely the new leader, or about to be. */
     record HandedOver(long requestId, int broker) implements PartitionReply {}
 
-    /** It leads on. */
+    /** The transfer failed, and the replica remains the leader. */
     record NotHandedOver(long requestId, TransferFailure why) implements PartitionReply {}
 
     @SerialName("partition.status")
     record Status(long requestId, PartitionStatus status) implements PartitionReply, ControlMessage {}
 
-    /** Surely not done: ask that broker, or wait until one is elected. */
+    /** The request was not executed. Retry at the given leader, or after one is elected. */
     record NotLeader(long requestId, OptionalInt leader) implements PartitionReply {}
 
-    /** Legal are offsets from {@code earliest} to {@code latest}, both included. */
+    /** The offset is outside the valid range from {@code earliest} to {@code latest}, inclusive. */
     record OffsetOutOfRange(long requestId, long earliest, long latest) implements PartitionReply {}
 
-    /** Surely not done: more than {@code limitBytes} wait already. Try again later. */
+    /** The request was not executed, because more than {@code limitBytes} are already queued. Retry later. */
     record Overloaded(long requestId, long limitBytes) implements PartitionReply {}
 
-    /** Surely not done: the leader's broker keeps what is left of its disk in reserve. Try again when there is more room. */
+    /**
+     * The request was not executed, because the leader's disk is down to its reserve. Retry when space has been freed.
+     */
     record DiskFull(long requestId) implements PartitionReply {}
 
-    /** Surely not done: only so many voters are in sync, and the topic asks for {@code required}. Try again later. */
+    /** The request was not executed, because fewer than {@code required} voters are in sync. Retry later. */
     record NotEnoughReplicas(long requestId, int inSync, int required) implements PartitionReply {}
 
-    /** Leadership was lost after the records were proposed: they may yet be committed, or be gone. */
+    /** Leadership was lost after the records were proposed. They may or may not be committed. */
     record OutcomeUnknown(long requestId) implements PartitionReply {}
 
-    /** Surely not done: the replica has stopped after a fault of its storage. */
+    /** The request was not executed, because the replica stopped after a storage fault. */
     record ReplicaFailed(long requestId, String problem) implements PartitionReply {}
 }

@@ -1,17 +1,18 @@
 package io.millrace.partition.replica;
 
 /**
- * Limits of one partition's replica; each has an answer for "full".
+ * The limits of a partition replica.
  *
- * @param queueBytesMax of records that wait for a proposal or are proposed and not committed; beyond it produces are answered
+ * @param queueBytesMax the bytes of queued and uncommitted records; above it, produce requests get
  *     {@link PartitionReply.Overloaded}
- * @param proposalBytesMax of records merged into one proposal, unless one request alone is larger
- * @param proposalsInflightMax proposed and not committed; while so many are, requests wait and are merged
- * @param waitingFetchesMax long polls; beyond it fetches are answered {@link PartitionReply.Overloaded}
- * @param fetchBytesMax in one answer, unless one batch alone is larger; larger wishes are cut to it
- * @param producerExpiryMillis what an idempotent producer wrote last is remembered for so long at least; can be changed while the replica runs
- * @param proposalRequestsMax merged into one proposal
- * @param lingerMillis a request waits so long for others to fill its proposal; 0: not at all
+ * @param proposalBytesMax the bytes merged into one proposal; a single larger request is still proposed
+ * @param proposalsInflightMax the number of uncommitted proposals; at the limit, requests queue up and are merged
+ * @param waitingFetchesMax the number of long polls; above it, fetches get {@link PartitionReply.Overloaded}
+ * @param fetchBytesMax the cap on the size of a fetch response; a single larger batch is still returned
+ * @param producerExpiryMillis the minimum time that an idempotent producer's state is retained; can be changed at
+ *     runtime
+ * @param proposalRequestsMax the number of requests merged into one proposal
+ * @param lingerMillis how long a request waits for others to fill its proposal; 0 disables lingering
  */
 public record PartitionSettings(
         int queueBytesMax,

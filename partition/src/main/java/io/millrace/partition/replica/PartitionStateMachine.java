@@ -8,12 +8,15 @@ import io.millrace.partition.state.WriteHistory;
 import java.util.List;
 import java.util.Optional;
 
-/** What a partition's entries come to beyond the messages that they are: who has written what last. */
+/**
+ * The Raft state machine of a partition. Its only state is the producer state, because the records themselves stay in
+ * the log.
+ */
 public final class PartitionStateMachine implements StateMachine {
     private final Optional<DedupBounds> bounds;
     private WriteHistory history;
 
-    /** Of a partition that does not compare records by content. */
+    /** Creates a state machine without content deduplication. */
     public PartitionStateMachine() {
         this(Optional.empty());
     }

@@ -8,19 +8,19 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A replica as it stands now, in plain values that any serializer can carry.
+ * The current status of a replica, in plain values that any serializer can handle.
  *
- * @param state {@code RECOVERING} while its log is opened or its new end looked up, {@code REBUILDING} while it has no vote because
- *     its disk was lost, {@code RUNNING} or {@code FAILED}
- * @param problem why it failed; null if it did not
- * @param damage what of its log cannot be read any more, though it goes on with the rest; null if nothing is known
+ * @param state {@code RECOVERING} while the log is being opened or its end offset looked up, {@code REBUILDING} while
+ *     the replica cannot vote after data loss, {@code RUNNING} or {@code FAILED}
+ * @param problem the cause of the failure; null unless the replica has failed
+ * @param damage a description of log corruption that the replica keeps running with; null if none is known
  * @param role {@code FOLLOWER}, {@code PRE_CANDIDATE}, {@code CANDIDATE} or {@code LEADER}
- * @param leader the broker it takes for the leader of {@code term}; null if none
+ * @param leader the known leader of {@code term}; null if there is none
  * @param logStartOffset the first offset that can be read
- * @param highWatermark the offset after the last record known here to be committed
+ * @param highWatermark the offset after the last record that this replica knows to be committed
  * @param logEndOffset the offset after the last record in the log, committed or not
- * @param proposed what it has proposed since it was started
- * @param peers on a leader, the other members
+ * @param proposed proposal counters since the replica started
+ * @param peers the other members; only filled in on a leader
  */
 public record PartitionStatus(
         String topic,
@@ -69,7 +69,7 @@ public record PartitionStatus(
                 List.of());
     }
 
-    /** Of a member of a group whose entries are no records. */
+    /** Returns the status of a member whose log does not hold records, such as a metadata replica. */
     public static PartitionStatus withoutRecords(
             ReplicaId id, RaftStatus raft, ReplicaLog log, @Nullable String damage) {
         return running(id, raft, new PartitionOffsets(0, 0, 0), log, damage, ProposalCounters.NONE);
@@ -89,8 +89,8 @@ public record PartitionStatus(
                         peer.getValue().matchIndex(),
                         raft.lastPosition().index() - peer.getValue().matchIndex(),
                         peer.getValue().probing(),
-                        known(peer.getValue().silentMillis()),
-                        peer.getValue().awaitedMillis()))
+                        known(peer.getValue().sinceLastResponseMillis()),
+                        peer.getValue().responseWaitMillis()))
                 .toList();
         return new PartitionStatus(
                 id.topic(),
@@ -115,10 +115,12 @@ public record PartitionStatus(
     }
 
     /**
-     * @param lagEntries how many of the leader's log entries it is not known to have on disk
-     * @param silentMillis since it was last heard of; null if this leader has never heard of it
-     * @param awaitedMillis for how long it is waited for: since it was last heard of, or since the leader was elected or the group woke,
-     *     which asks nothing of anybody while it sleeps
+     * The leader's view of another member.
+     *
+     * @param lagEntries the number of the leader's entries that the member is not known to have on disk
+     * @param sinceLastResponseMillis the time since the last message from the member; null if this leader has never received one
+     * @param responseWaitMillis how long the leader has been waiting for the member: since its last message, the election,
+     *     or the end of quiescence, during which no messages are expected
      */
     public record Peer(
             int brokerId,
@@ -126,8 +128,8 @@ public record PartitionStatus(
             long matchIndex,
             long lagEntries,
             boolean probing,
-            @Nullable Long silentMillis,
-            long awaitedMillis) {}
+            @Nullable Long sinceLastResponseMillis,
+            long responseWaitMillis) {}
 
     private static @Nullable Long known(OptionalLong value) {
         return value.isPresent() ? value.getAsLong() : null;

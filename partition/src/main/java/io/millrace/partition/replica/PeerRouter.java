@@ -1,15 +1,15 @@
 package io.millrace.partition.replica;
 
-/** How a replica reaches the other members of its group, before it knows their ActorRefs. */
+/** Routes messages to the other members of a group when their ActorRefs are not known. */
 public interface PeerRouter {
     /**
-     * Sends it on, starting that replica if need be; drops it at once if the broker is not a reachable member of the cluster
-     * (never queues for an absent one).
+     * Sends a message, starting the destination replica if necessary. The message is dropped, never queued, if the
+     * broker is not a reachable cluster member.
      *
-     * @return whether it was sent
+     * @return whether the message was sent
      */
     boolean tell(ReplicaId to, ReplicaMessage message);
 
-    /** Whether that broker is a reachable member of the cluster now. */
+    /** Returns whether the broker is currently a reachable cluster member. */
     boolean isReachable(int brokerId);
 }

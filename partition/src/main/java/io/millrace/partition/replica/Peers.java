@@ -12,13 +12,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The other members of one group, as one can reach them: over a link to the process from which they were last heard, by their ActorRef, or, before that
- * and after a silence, through sharding. A message for a broker that is not reachable is dropped here and now.
+ * Sends Raft messages to the other members of a group. It prefers the peer connection to the incarnation that last sent
+ * a message, then that member's ActorRef. Before first contact and after a long silence it uses cluster sharding.
+ * Messages to unreachable brokers are dropped immediately.
  */
 final class Peers {
     /**
-     * @param process as Akka addresses it
-     * @param ref null if this process was only heard over a link
+     * The last known location of a member.
+     *
+     * @param address the Akka address of the broker incarnation
+     * @param ref null if messages from this incarnation have arrived only over a peer connection
      */
     private record Known(String process, @Nullable ActorRef<PeerMessage> ref, long heardMillis) {}
 
@@ -38,7 +41,10 @@ final class Peers {
         this.selfRef = selfRef;
     }
 
-    /** Whether this is of the same cluster; if not, it is to be ignored. */
+    /**
+     * Records the sender of a message. Returns false if it belongs to another cluster, in which case the message must
+     * be ignored.
+     */
     boolean heard(PeerMessage received) {
         NodeId from = received.message().from();
         String own = context.clusterId().get();
@@ -46,7 +52,7 @@ final class Peers {
             if (!warnedOfForeignCluster) {
                 warnedOfForeignCluster = true;
                 LOG.error(
-                        "Broker {} belongs to cluster {}, this one to {}: its messages are ignored",
+                        "Ignoring messages from broker {}: it belongs to cluster {}, but this broker belongs to cluster {}",
                         from,
                         received.clusterId(),
                         own);
@@ -62,14 +68,14 @@ final class Peers {
         return true;
     }
 
-    /** Over a link, which there are only within a cluster. */
+    /** Records the sender of a frame. The handshake has already verified the cluster id. */
     void heard(String process, NodeId from) {
         Known before = known.get(from);
         ActorRef<PeerMessage> ref = before != null && before.process().equals(process) ? before.ref() : null;
         known.put(from, new Known(process, ref, nowMillis()));
     }
 
-    /** Whether it was last heard from there. */
+    /** Returns whether the member's last message came from this address. */
     boolean isAt(String process, NodeId member) {
         Known peer = known.get(member);
         return peer != null && peer.process().equals(process);
@@ -93,7 +99,7 @@ final class Peers {
         }
     }
 
-    /** What is known goes stale when a process is replaced; whoever is silent so long may have been. */
+    /** Returns the member's location, or null if it has been silent long enough that its broker may have restarted. */
     private @Nullable Known freshlyKnown(NodeId member) {
         Known peer = known.get(member);
         return peer != null && nowMillis() - peer.heardMillis() < context.raft().silenceMillisMax() ? peer : null;

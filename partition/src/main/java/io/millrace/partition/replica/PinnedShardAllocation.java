@@ -16,11 +16,11 @@ import scala.collection.immutable.IndexedSeq;
 import scala.concurrent.Future;
 
 /**
- * One shard a broker, and only there: shard {@code 2} lives on the member with role {@code broker-2}, because that is where
- * its replicas have their disks. Nothing is ever rebalanced.
+ * A shard allocation strategy that pins one shard to each broker. Shard {@code 2} runs on the member with role
+ * {@code broker-2}, because its replicas have their data there. Shards are never rebalanced for load.
  *
- * <p>For an absent broker it names an actor that is no shard region ({@code deadLetters}): the coordinator then allocates
- * nothing and says so at DEBUG only, while a failed future would log an error each time.
+ * <p>For an absent broker it returns {@code deadLetters}, which is not a shard region. The coordinator then allocates
+ * nothing and logs only at DEBUG, whereas a failed future would log an error every time.
  */
 public final class PinnedShardAllocation extends ShardCoordinator.AbstractShardAllocationStrategy {
     private final ActorSystem system;
@@ -41,7 +41,7 @@ public final class PinnedShardAllocation extends ShardCoordinator.AbstractShardA
                 .orElse(system.deadLetters()));
     }
 
-    /** Only a shard that sits on the wrong node moves, as it may after two nodes claimed one broker id. */
+    /** Moves only shards that are on the wrong node, which can happen after two nodes claimed the same broker id. */
     @Override
     public Future<Set<String>> rebalance(
             Map<ActorRef, IndexedSeq<String>> currentShardAllocations, Set<String> rebalanceInProgress) {
@@ -60,7 +60,10 @@ public final class PinnedShardAllocation extends ShardCoordinator.AbstractShardA
         return Futures.successful(misplaced);
     }
 
-    /** Of two that claim an id, the one that came first: the other one will be refused. */
+    /**
+     * Returns the member with this broker id. If two claim it, the older one wins, because the newer one will be
+     * rejected.
+     */
     private Optional<Address> ownerOf(String shardId) {
         String role = BrokerRole.of(Integer.parseInt(shardId));
         Optional<Member> owner = Optional.empty();

@@ -6,11 +6,14 @@ import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import java.util.Optional;
 
-/** What the headers of batches say about their producers. */
+/** Reads the producer id, epoch and sequence from batch headers. */
 final class ProducerBatches {
     private ProducerBatches() {}
 
-    /** Of a request: empty if it has no producer. One that has is the request's only batch; the front door sees to it. */
+    /**
+     * Returns the producer batch of a request, or empty if the producer is not idempotent. The API layer guarantees
+     * that an idempotent request has exactly one batch.
+     */
     static Optional<ProducerBatch> of(Payload request) {
         RecordBatch first = RecordBatch.at(bytesOf(request), 0);
         return first.hasProducer() ? Optional.of(describe(first)) : Optional.empty();

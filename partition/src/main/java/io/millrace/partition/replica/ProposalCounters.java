@@ -1,8 +1,8 @@
 package io.millrace.partition.replica;
 
 /**
- * What a replica has proposed as a leader since it was started: so many produce requests, with so many records, in so many
- * proposals. The ratios tell how well requests are merged.
+ * The number of proposals, produce requests and records that a replica has proposed as leader since it started. The
+ * ratios show how well requests are batched.
  */
 public record ProposalCounters(long proposals, long requests, long records) {
     static final ProposalCounters NONE = new ProposalCounters(0, 0, 0);

@@ -18,51 +18,54 @@ import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
- * Turns produce requests into proposals. While as many proposals as allowed are on their way, requests wait; when one
- * returns, all that wait go into the next one together, up to a size and a number. So an idle partition adds no delay, unless it is
- * told to linger, and a busy one makes large proposals.
+ * Batches produce requests into Raft proposals. While the maximum number of proposals is in flight, requests queue up.
+ * When a proposal completes, the queued requests are merged into the next one, up to a size and count limit. An idle
+ * partition therefore adds no latency unless it is configured to linger, and a busy one makes large proposals.
  */
 final class Proposals {
     /**
-     * A request and the offset that its first record was given.
+     * A request with the offset assigned to its first record.
      *
-     * @param baseOffset -1 if there is none but duplicates
-     * @param repeated whether the record was given it with an earlier request
-     * @param duplicates records that are not written, since others of the same content are there
+     * @param baseOffset -1 if all records are duplicates
+     * @param repeated whether the offset was assigned by an earlier request
+     * @param duplicates the records that are not written because identical ones exist
      */
     record Placed(Produce request, long baseOffset, boolean repeated, List<DuplicateRecord> duplicates) {}
 
     /**
-     * What is to be replicated as one entry.
+     * The content of one log entry.
      *
-     * @param payload empty if there are no records left, and only their producers' numbers are to be noted
-     * @param nextOffset after its last record
+     * @param payload empty if all records were duplicates and only the producers' sequence numbers must be recorded
+     * @param nextOffset the offset after the last record
      */
     record Proposal(long id, Payload payload, long nextOffset) {}
 
-    /** What to do with a request whose turn has come. */
+    /** Decides what happens to a request at the head of the queue. */
     interface Sequencing {
-        /** Decides, given the offset that its first record would get. What is to be appended is proposed. */
+        /**
+         * Returns the verdict for a request whose first record would get {@code nextOffset}. A request that is to be
+         * appended is always proposed.
+         */
         WriteVerdict decide(Produce request, long nextOffset);
 
-        /** Hears of a request that is neither proposed nor waits for a proposal: it can be answered now. */
+        /** Called for a request that needs no proposal and depends on none, so that it can be acknowledged now. */
         void settled(Placed request);
 
-        /** Hears of a request that is not written. */
+        /** Called for a rejected request. */
         void refused(Produce request, SequenceVerdict why);
     }
 
-    /** A request that is ahead of a batch of its producer that has not arrived, and in which round it came. */
+    /** A request that arrived before an earlier batch of the same producer, and the round in which it arrived. */
     private record Early(Produce request, SequenceVerdict why, long round) {}
 
     private static final class Inflight {
         final long id;
         final long firstOffset;
         final long proposedNanos;
-        /** Answered when it is committed: the requests that it was made of, and repetitions of these. */
+        /** The requests to acknowledge on commit: those in the proposal, and their retries. */
         final List<Placed> requests;
 
-        long index; // 0: not appended yet
+        long index; // 0 until the proposal is appended
 
         Inflight(long id, long firstOffset, long proposedNanos, List<Placed> requests) {
             this.id = id;
@@ -77,7 +80,10 @@ final class Proposals {
     private final LongConsumer committedAfterNanos;
     private final ArrayDeque<Produce> waiting = new ArrayDeque<>();
     private final ArrayDeque<Inflight> inflight = new ArrayDeque<>();
-    /** Requests of one producer overtake each other on their way: these get a moment before they are refused. */
+    /**
+     * Requests of one producer can be reordered in transit, so out-of-order requests are held briefly before they are
+     * rejected.
+     */
     private final ArrayDeque<Early> early = new ArrayDeque<>();
 
     private long lingersUntilNanos;
@@ -86,14 +92,14 @@ final class Proposals {
     private long queuedBytes;
     private ProposalCounters counters = ProposalCounters.NONE;
 
-    /** @param committedAfterNanos hears of each proposal that is committed how long after it was made */
+    /** @param commitLatencyNanos receives the time from proposal to commit for each committed proposal */
     Proposals(PartitionSettings settings, LongSupplier clockNanos, LongConsumer committedAfterNanos) {
         this.settings = settings;
         this.clockNanos = clockNanos;
         this.committedAfterNanos = committedAfterNanos;
     }
 
-    /** Whether there was room. A request larger than the whole queue is taken when the queue is empty. */
+    /** Queues a request, or returns false if the queue is full. An empty queue accepts a request of any size. */
     boolean offer(Produce request) {
         int size = request.sizeBytes();
         if (queuedBytes > 0 && queuedBytes + size > settings.queueBytesMax()) {
@@ -107,7 +113,10 @@ final class Proposals {
         return true;
     }
 
-    /** For how long what waits is still to wait for company before {@link #next} is asked; 0 if nothing waits, or enough for a whole proposal. */
+    /**
+     * Returns how much longer to linger before calling {@link #next}. Returns 0 if the queue is empty or holds a full
+     * proposal.
+     */
     long lingerNanos() {
         boolean wantsMore = settings.lingerMillis() > 0
                 && !waiting.isEmpty()
@@ -117,15 +126,16 @@ final class Proposals {
     }
 
     /**
-     * The next proposal, if one may be made now and there is anything new to propose. Its records are numbered, in place.
+     * Returns the next proposal, if the in-flight limit allows one and there is anything new to propose. Offsets are
+     * assigned in place.
      *
-     * <p>A batch that is sent again while the first one is on its way waits with that one, and shares its fate:
+     * <p>A retry of a batch that is still in flight is attached to that proposal and gets the same outcome:
      *
      * <pre>
-     *  inflight   ┌ batch 7 ┐ ┌ batch 8 ┐ ◀─ batch 8 again          batch 6 again: committed, answered at once
+     * in flight   ┌ batch 7 ┐ ┌ batch 8 ┐ ◀─ retry of 8        retry of 6: committed, acknowledged immediately
      * </pre>
      *
-     * @param nextOffset for its first record
+     * @param nextOffset the offset for the first record
      * @param term written into the batches as Kafka's partition leader epoch
      */
     Optional<Proposal> next(long nextOffset, long term, Sequencing sequencing) {
@@ -186,7 +196,10 @@ final class Proposals {
         return verdict instanceof SequenceVerdict.OutOfOrder || verdict instanceof SequenceVerdict.UnknownProducer;
     }
 
-    /** Puts the requests that came too early for this one's producer first in line: one of them may be the next now. */
+    /**
+     * Moves the held requests of this request's producer to the head of the queue, because one of them may now be next
+     * in sequence.
+     */
     private void expectEarly(Produce accepted) {
         if (early.isEmpty()) {
             return;
@@ -209,7 +222,7 @@ final class Proposals {
         return !early.isEmpty();
     }
 
-    /** Refuses what has come too early and has waited for a round; to be called once a round. */
+    /** Rejects the out-of-order requests that have waited a full round. Must be called once per round. */
     void refuseEarly(Sequencing sequencing) {
         while (!early.isEmpty() && early.peekFirst().round() < earlyRound) {
             Early refused = early.removeFirst();
@@ -219,17 +232,19 @@ final class Proposals {
         earlyRound++;
     }
 
-    /** Of the requests that were offered and are not taken out again. */
+    /** Returns the bytes of all requests that were accepted and have not completed. */
     long queuedBytes() {
         return queuedBytes;
     }
 
-    /** Of all proposals that were made. */
+    /** Returns the totals over all proposals made so far. */
     ProposalCounters counters() {
         return counters;
     }
 
-    /** Whether what it waits for is on its way; then it is answered together with that. */
+    /**
+     * Attaches a request to the in-flight proposal that contains the awaited offset. Returns false if there is none.
+     */
     private boolean joined(Placed placed, long awaitedOffset) {
         for (Iterator<Inflight> latestFirst = inflight.descendingIterator(); latestFirst.hasNext(); ) {
             Inflight candidate = latestFirst.next();
@@ -241,7 +256,7 @@ final class Proposals {
         return false;
     }
 
-    /** One request's bytes are proposed as they are; several are copied together, once. */
+    /** Concatenates the payloads with a single copy. A single payload is not copied. */
     private static Payload concatenated(List<Payload> batches) {
         if (batches.size() == 1) {
             return batches.get(0);
@@ -263,7 +278,7 @@ final class Proposals {
         }
     }
 
-    /** Takes out the requests of all proposals that are committed with this index, in order. */
+    /** Removes the requests of all proposals committed up to this index, in order. */
     void committed(long index, Consumer<Placed> each) {
         while (!inflight.isEmpty() && inflight.peekFirst().index > 0 && inflight.peekFirst().index <= index) {
             Inflight done = inflight.removeFirst();
@@ -272,7 +287,7 @@ final class Proposals {
         }
     }
 
-    /** Takes out the requests of a proposal that was not appended. */
+    /** Removes the requests of a proposal that was not appended. */
     void refused(long proposalId, Consumer<Placed> each) {
         List<Inflight> refused = inflight.stream()
                 .filter(candidate -> candidate.id == proposalId)
@@ -281,7 +296,7 @@ final class Proposals {
         refused.forEach(found -> remove(found).forEach(each));
     }
 
-    /** Takes out the requests of all proposals that were appended: who knows whether they will be committed. */
+    /** Removes the requests of all appended proposals, whose outcome is now unknown. */
     void abandonAppended(Consumer<Placed> each) {
         List<Inflight> abandoned =
                 inflight.stream().filter(candidate -> candidate.index > 0).toList();
@@ -289,7 +304,7 @@ final class Proposals {
         abandoned.forEach(found -> remove(found).forEach(each));
     }
 
-    /** Takes out the requests that were not proposed yet. */
+    /** Removes the requests that have not been proposed yet. */
     void drainWaiting(Consumer<Produce> each) {
         early.forEach(request -> waiting.add(request.request()));
         early.clear();
@@ -300,7 +315,10 @@ final class Proposals {
         }
     }
 
-    /** Takes out everything: {@code proposed} may yet be committed, {@code notProposed} not. */
+    /**
+     * Removes all requests. Those passed to {@code proposed} may still commit; those passed to {@code notProposed} will
+     * not.
+     */
     void abandonAll(Consumer<Placed> proposed, Consumer<Produce> notProposed) {
         while (!inflight.isEmpty()) {
             remove(inflight.removeFirst()).forEach(proposed);

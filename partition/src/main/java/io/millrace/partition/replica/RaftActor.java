@@ -38,17 +38,18 @@ import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One member of a Raft group as an actor, from its journal and its log to their end; in between, {@link RaftMember} does the work.
+ * The actor for one member of a Raft group. It opens and closes the journal and the log, and delegates everything in
+ * between to {@link RaftMember}.
  *
- * <p>Term and vote are its persistent state: what depends on them leaves only after the journal has them, because Akka
- * Persistence runs {@code thenRun} after the write and holds later commands back until then. The log is written by a
- * {@link LogWriter}; replication goes on meanwhile.
+ * <p>Term and vote are the actor's persistent state. Messages that depend on them are sent only after they are
+ * journaled, because Akka Persistence runs {@code thenRun} after the write and stashes later commands until then. A
+ * {@link LogWriter} writes the log concurrently with replication.
  */
 public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVote, TermAndVote> {
 
     record FromLog(LogWriter.Event event) implements RaftCommand.Internal {}
 
-    /** @param last in the log; null if there is a failure */
+    /** @param last the latest configuration in the log; null on failure */
     private record ConfigurationRead(
             HardState replacement, LogWriter.Opened opened, @Nullable Configuration last, @Nullable Throwable failure)
             implements RaftCommand.Internal {}
@@ -57,7 +58,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         INSTANCE
     }
 
-    /** With fewer, those who are left are no majority. */
+    /** With fewer other members, the remaining ones do not form a quorum. */
     private static final int OTHERS_TO_REBUILD_FROM = 2;
 
     private static final SecureRandom SECURE_RANDOM = new SecureRandom();
@@ -69,12 +70,16 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
     private final ActorRef<RaftEvent> owner;
     private final ActorRef<LogWriter.Command> writer;
 
-    /** Null until the journal is replayed and the log open. */
+    /** Null until the journal is replayed and the log is open. */
     private @Nullable RaftMember member;
 
     private boolean deleted;
 
-    /** @param owner hears everything that its state machine must know; see {@link RaftEvent} */
+    /**
+     * Creates the actor's behavior.
+     *
+     * @param owner receives the events that its state machine needs; see {@link RaftEvent}
+     */
     public static Behavior<RaftCommand> create(RaftGroup group, ReplicaContext context, ActorRef<RaftEvent> owner) {
         return Behaviors.setup(
                 actor -> Behaviors.withTimers(timers -> new RaftActor(actor, timers, group, context, owner)));
@@ -103,7 +108,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         actor.watchWith(writer, WriterStopped.INSTANCE);
     }
 
-    /** Used on the writer's thread. A damaged log is of no use where others have what was in it. */
+    /** Used on the writer's thread. Quarantines a corrupted log if it can be rebuilt from other members. */
     private final class Place implements LogWriter.Place {
         @Override
         public LogWriter.Event open() throws IOException {
@@ -120,7 +125,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
                 actor.getSystem()
                         .log()
                         .error(
-                                "{} is damaged: it is set aside, and rebuilt from the other replicas",
+                                "{} has a corrupted log; quarantining it and rebuilding from the other replicas",
                                 group.id(),
                                 damage);
                 setAside();
@@ -154,7 +159,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         }
     }
 
-    // --------------------------------------------------------------------------------------------- persistent state
+    // Persistent state
 
     @Override
     public TermAndVote emptyState() {
@@ -167,8 +172,9 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
     }
 
     /**
-     * Each event is the whole state, and the last ones are always kept. Snapshots are taken only since Akka deletes no events without them: it
-     * does not force them to disk, so that one may be torn when the power has failed.
+     * Recovers from events only. Each event holds the whole state, and the latest events are always retained. Snapshots
+     * exist only because Akka deletes no events without them. Akka does not fsync snapshots, so one may be torn after a
+     * power failure.
      */
     @Override
     public Recovery recovery() {
@@ -192,7 +198,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
                                         + failed.getFailure().getMessage())))
                 .onSignal(
                         PostStop.class,
-                        (state, stopped) -> onStop()) // one for each signal: a second one would replace it
+                        // only one handler per signal: a second one would replace the first
+                        (state, stopped) -> onStop())
                 .build();
     }
 
@@ -207,7 +214,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         }
     }
 
-    // ------------------------------------------------------------------------------------------------------ commands
+    // Commands
 
     @Override
     public CommandHandler<RaftCommand, TermAndVote, TermAndVote> commandHandler() {
@@ -265,10 +272,13 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
                 || isFromCandidate(command)) {
             return Effect().stash();
         }
-        return Effect().none(); // peers say everything again
+        return Effect().none(); // peers retransmit
     }
 
-    /** Who stands for election would wait for another timeout before it asks again: for a new partition that is most of the time until it can be used. */
+    /**
+     * Pre-vote requests are stashed during startup. Otherwise the candidate would retry only after an election timeout,
+     * which would dominate the time until a new partition is usable.
+     */
     private static boolean isFromCandidate(RaftCommand command) {
         return command instanceof RaftCommand.Deliver deliver
                 && deliver.message().message() instanceof PreVoteRequest;
@@ -282,7 +292,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         return beginWith(state, LogFound.THERE, opened);
     }
 
-    /** Goes on with what the journal says, or with what must replace it because the disk, or part of it, is lost. */
+    /** Starts with the journaled hard state, or with a replacement if data loss is detected. */
     private Effect<TermAndVote, TermAndVote> beginWith(
             TermAndVote state, LogFound found, LogWriter.@Nullable Opened opened) {
         LogPosition last = opened == null ? LogPosition.ZERO : opened.log().lastPosition();
@@ -298,17 +308,17 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         }
         if (group.others() == 0) {
             return fail(new LogWriter.Failed(
-                    "its log is gone, and there is no other replica that has what was in it", false));
+                    "its log is missing, and there is no other replica to rebuild it from", false));
         }
         if (group.founding().isVoter(group.self())) {
             boolean isEmpty =
                     found == LogFound.NEVER_BEGUN && state.toHardState().equals(HardState.INITIAL);
             actor.getLog()
                     .warn(
-                            "{} {}: it has no vote until the others have given it what it lacks",
+                            "{} {}; it cannot vote until it has caught up from the other replicas",
                             group.id(),
                             isEmpty
-                                    ? "finds nothing here, since it is back on this broker or the disk was lost"
+                                    ? "has no local data (it was reassigned back to this broker, or the disk was lost)"
                                     : "has lost its journal or its log");
         }
         return beginAs(replacement.get(), opened);
@@ -330,8 +340,9 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
     }
 
     /**
-     * Nobody can take in again whom the metadata names as the only one to hold the partition: its log must tell who it is. The log of a
-     * replica that is just being copied would tell what was true long ago; but then there are others.
+     * Reads the group's configuration from the log. If the metadata lists this member as the only replica, no other
+     * member can readmit it, so it must recover its identity from its log. A replica that is still being copied would
+     * have an outdated configuration, but such a replica is never the only one.
      */
     private void readConfiguration(HardState replacement, LogWriter.Opened opened) {
         SegmentedLog log = opened.log();
@@ -351,16 +362,16 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         Configuration last = read.last();
         if (last == null) {
             return fail(
-                    new LogWriter.Failed("has lost its journal, and cannot read its log: " + read.failure(), false));
+                    new LogWriter.Failed("has lost its journal and cannot read its log: " + read.failure(), false));
         }
         Set<NodeId> voters = last.membership().voters();
         if (!voters.contains(group.self()) || voters.size() > 2) {
             return beginAs(read.replacement(), read.opened());
         }
-        // Whom it has voted for is of no weight: nobody else votes, or one more who is joining, without whom
-        // nobody leads and who remembers. It may have led in the term after that of its last entry, though, and told
-        // that one what never came to its disk.
-        actor.getLog().warn("{} has lost its journal, and goes on with its log", group.id());
+        // The lost vote does not matter. Either there is no other voter, or there is one joining voter, which is needed
+        // for any quorum and remembers its own vote. However, this member may have been leader in the term after its
+        // last entry and sent that voter entries that it never flushed. So skip that term.
+        actor.getLog().warn("{} has lost its journal; continuing with its log", group.id());
         HardState alone = new HardState(
                 read.replacement().term() + 1,
                 Optional.empty(),

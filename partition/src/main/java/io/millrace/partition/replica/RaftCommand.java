@@ -8,16 +8,16 @@ import io.millrace.partition.raft.RaftStatus;
 import io.millrace.protocol.FlushPolicy;
 import java.util.Set;
 
-/** What the owner of a {@link RaftActor} – the replica's state machine, on the same node – may ask of it. */
+/** Commands to a {@link RaftActor} from its owner, the replica's state machine on the same node. */
 public sealed interface RaftCommand {
-    /** Only the actor says these to itself. */
+    /** Messages that only the actor sends to itself. */
     non-sealed interface Internal extends RaftCommand {}
 
     /**
-     * Replicate this as one entry, if this member still leads in {@code term}. Answered by
+     * Replicates the payload as one entry, if this member is still the leader in {@code term}. The response is
      * {@link RaftEvent.ProposalAppended} or {@link RaftEvent.ProposalRefused}.
      *
-     * @param proposalId the owner's, given back in the answer
+     * @param proposalId chosen by the owner and echoed in the response
      */
     record Propose(long term, long proposalId, EntryType type, Payload payload) implements RaftCommand {
         public Propose(long term, long proposalId, Payload payload) {
@@ -25,10 +25,10 @@ public sealed interface RaftCommand {
         }
     }
 
-    /** A message of another member that came through sharding. */
+    /** A message from another member that arrived through cluster sharding. */
     record Deliver(ReplicaMessage.PeerMessage message) implements RaftCommand {}
 
-    /** The wanted voters and learners; see {@link io.millrace.partition.raft.Input.Members}. */
+    /** Sets the desired voters and learners. See {@link io.millrace.partition.raft.Input.Members}. */
     record SetMembers(Set<NodeId> voters, Set<NodeId> learners) implements RaftCommand {
         public SetMembers {
             voters = Set.copyOf(voters);
@@ -37,9 +37,9 @@ public sealed interface RaftCommand {
     }
 
     /**
-     * These are to be the members, and vote; whoever leads brings that about. It is forgotten when the member stops.
+     * Sets the target voters of a reassignment, which the current leader works toward. The target is not persisted.
      *
-     * @param voters empty: whoever they are
+     * @param voters empty to keep the current members
      */
     record SetTarget(Set<NodeId> voters) implements RaftCommand {
         public SetTarget {
@@ -47,46 +47,49 @@ public sealed interface RaftCommand {
         }
     }
 
-    /** Answered when it is over. Meanwhile proposals wait here; the owner bounds how many it has on their way. */
+    /**
+     * Transfers leadership and replies when the transfer has ended. Proposals are queued in the meantime; the owner
+     * bounds their number.
+     */
     record TransferLeadership(NodeId target, ActorRef<TransferOutcome> replyTo) implements RaftCommand {}
 
-    /** When the log is forced from now on. */
+    /** Changes the log's flush policy. */
     record SetFlush(FlushPolicy policy) implements RaftCommand {}
 
     /**
-     * The owner needs the entries up to this one no more: of those that are committed, whole segments may go. What stands for
-     * them is kept, for members that will need it.
+     * Declares that the owner no longer needs the entries up to this index. Whole segments of committed entries may be
+     * deleted. A snapshot replaces them for members that fall behind.
      */
     record Trim(long index) implements RaftCommand {}
 
-    /** The owner has found that something in the log cannot be read any more. Answered by {@link RaftEvent.Damaged}. */
+    /** Reports that the owner found corruption in the log. The response is {@link RaftEvent.Damaged}. */
     record Damaged(String problem) implements RaftCommand {}
 
-    /** This replica's disk is in no state to lead: if it leads, somebody else should. */
+    /** Gives up leadership, if held, because this replica's disk is unfit for a leader. */
     enum StepAside implements RaftCommand {
         INSTANCE
     }
 
-    /** Stand for election now. */
+    /** Starts an election immediately. */
     enum Campaign implements RaftCommand {
         INSTANCE
     }
 
     /**
-     * What must be applied before a read that is asked now is answered? On any member. Answered by
-     * {@link RaftEvent.ReadIndexAnswered}.
+     * Requests the index that must be applied before a linearizable read can be served. Works on any member. The
+     * response is {@link RaftEvent.ReadIndexAnswered}.
      *
-     * @param readId the owner's, given back in the answer; never used twice
+     * @param readId chosen by the owner, never reused, and echoed in the response
      */
     record ReadIndex(long readId) implements RaftCommand {}
 
-    /** For who asked for it: {@link BrokerWatch}. */
+    /** Notifies a member registered with {@link BrokerWatch} that a broker is unreachable. */
     record BrokerUnreachable(int brokerId) implements RaftCommand {}
 
-    /** The same. */
+    /** Notifies a registered member that a broker is reachable again. */
     record BrokerReachable(int brokerId) implements RaftCommand {}
 
-    /** Delete the log and stop: the group is gone for good. */
+    /** Deletes the log and stops the actor, because the group was removed permanently. */
     enum Delete implements RaftCommand {
         INSTANCE
     }

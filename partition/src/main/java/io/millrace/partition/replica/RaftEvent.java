@@ -10,16 +10,21 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * What a {@link RaftActor} tells its owner, the replica's state machine. In order; the first is {@link Started} (or
- * {@link Failed}), and {@link Failed} or {@link SetAside} is the last.
+ * Events from a {@link RaftActor} to its owner, the replica's state machine. They arrive in order. The first is
+ * {@link Started} or {@link Failed}, and the last is {@link Failed} or {@link SetAside}.
  */
 public sealed interface RaftEvent {
-    /** Whether it is about the member itself, and not about its entries: then it need not wait for what was said of these. */
+    /**
+     * Returns whether the event concerns the member itself rather than its entries. Such an event need not wait for
+     * earlier events about entries.
+     */
     default boolean isOfMember() {
         return this instanceof Damaged || this instanceof SetAside || this instanceof Failed;
     }
 
-    /** Whether it is about entries of the present log: when there is another, it says nothing. */
+    /**
+     * Returns whether the event concerns entries of the current log, and so becomes obsolete when the log is replaced.
+     */
     default boolean isOfLog() {
         return this instanceof Appended || this instanceof Truncated || this instanceof Committed;
     }
@@ -27,79 +32,84 @@ public sealed interface RaftEvent {
     /**
      * The log is open.
      *
-     * @param log for reading, from any thread
-     * @param lastIndex the end of the log as it was found; how much of it is committed is not known yet
-     * @param nextOffset the offset after the last record in it
-     * @param start what stands for the entries before its first; empty if there never were any
+     * @param log readable from any thread
+     * @param lastIndex the last index found in the log; the commit index is not known yet
+     * @param nextOffset the offset after the last record in the log
+     * @param start the snapshot that precedes the first entry; empty if the log was never truncated
      */
     record Started(ReplicaLog log, long lastIndex, long nextOffset, Optional<Snapshot> start) implements RaftEvent {}
 
     /**
-     * @param leader of {@code term}, if known
-     * @param lastIndex the end of the log then; for a new leader that of its own first entry: once it is committed,
-     *     so is everything before
+     * The member's role, term or known leader has changed.
+     *
+     * @param leader the leader of {@code term}, if known
+     * @param lastIndex the last log index at that time. For a new leader it is the index of its own first entry, whose
+     *     commit also commits all earlier entries.
      */
     record RoleChanged(Role role, long term, OptionalInt leader, long lastIndex) implements RaftEvent {}
 
-    /** These are in the log now, though not necessarily on disk, and may yet be cut off again. */
+    /** Entries were appended to the log. They may not be flushed yet and may still be truncated. */
     record Appended(List<Entry> entries) implements RaftEvent {
         public Appended {
             entries = List.copyOf(entries);
         }
     }
 
-    /** This entry and all after it are gone; none of them was committed. */
+    /** The entries from this index on were removed. None of them was committed. */
     record Truncated(long fromIndex) implements RaftEvent {}
 
     /**
-     * A snapshot, which is committed, has taken the place of all that was in the log: what is not committed of that is gone, and
-     * what is, the snapshot stands for.
+     * A committed snapshot has replaced the whole log. It covers the committed entries; uncommitted ones are discarded.
      */
     record SnapshotInstalled(Snapshot snapshot) implements RaftEvent {}
 
     /**
-     * Everything up to here is committed, for ever.
+     * All entries up to this index are committed.
      *
-     * @param isAll whether that is all that was committed before this term began, and in it up to a moment ago
+     * @param isCurrent whether the index covers everything committed in earlier terms, and in this term until a moment
+     *     ago
      */
     record Committed(long index, boolean isAll) implements RaftEvent {}
 
-    /** These are the members now, and that is known to be committed. */
+    /** The given membership is in effect and known to be committed. */
     record MembershipSettled(Membership membership) implements RaftEvent {}
 
     record ProposalAppended(long proposalId, long index) implements RaftEvent {}
 
-    /** Not appended, and never will be: this member does not lead in the term named. */
+    /** The proposal was not appended and never will be, because this member is not the leader in that term. */
     record ProposalRefused(long proposalId, long term) implements RaftEvent {}
 
     /**
-     * With {@link ReadOutcome.Ready}, a read may be answered by who has applied what it names: it sees everything that was
-     * acknowledged before it was asked.
+     * The response to a ReadIndex request. With {@link ReadOutcome.Ready}, a replica that has applied the given index
+     * may serve the read, which then sees every write acknowledged before the request.
      */
     record ReadIndexAnswered(long readId, ReadOutcome outcome) implements RaftEvent {}
 
     /**
-     * Who has what was committed a second ago, and answers. Said by leaders, when it changes; when they begin to lead, everybody is
-     * given the time to answer first.
+     * The number of in-sync members, which are responsive and have everything committed a second ago. A leader sends
+     * this event when the counts change. A new leader first gives all members time to respond.
      *
-     * @param voters that do, the leader among them
-     * @param behind members that do not, voters or not
+     * @param voters the in-sync voters, including the leader
+     * @param behind the members that are not in sync, including learners
      */
     record MembersInSync(int voters, int behind) implements RaftEvent {}
 
-    /** The log is not {@link ReplicaLog#isBehind} any more. */
+    /** The log is no longer {@link ReplicaLog#isBehind}. */
     record CaughtUp() implements RaftEvent {}
 
-    /** Something in the log cannot be read any more. The member goes on with the rest until the group lets it begin anew. */
+    /** Part of the log is corrupted. The member continues with the rest until the group allows it to rebuild. */
     record Damaged(String problem) implements RaftEvent {}
 
-    /** The member stops, and has set its damaged log aside: started again, it gets another from the other members. */
+    /**
+     * The member has quarantined its corrupted log and is stopping. After a restart it rebuilds the log from the other
+     * members.
+     */
     record SetAside() implements RaftEvent {}
 
     /**
-     * The member has stopped for good: a fault of its storage or a broken invariant.
+     * The member has stopped because of a storage fault or a violated invariant.
      *
-     * @param outOfSpace there was no room on the disk, and nothing else is wrong: it may be started again when there is
+     * @param outOfSpace whether a full disk was the only cause, so that the member can be restarted once space is freed
      */
     record Failed(String problem, boolean outOfSpace) implements RaftEvent {
         public Failed(String problem) {

@@ -9,14 +9,14 @@ import io.millrace.partition.raft.StateMachine;
 import java.util.function.Supplier;
 
 /**
- * What a member is told of its group when it is started.
+ * The description of a Raft group that a member is started with.
  *
- * @param id of the member
- * @param founding the membership of the group when it was made; the same on all members
- * @param isFounder whether this broker's disk was there then, if the member was: see {@link LostDisk}
- * @param others how many other members there are by now, which have what this one may have lost
- * @param offsets how the entries of this group count offsets
- * @param stateMachines makes fresh ones, which know nothing: what a snapshot of this group is made with
+ * @param id the member's id
+ * @param bootstrapMembership the membership that the group was created with; identical on all members
+ * @param hasOriginalDisk whether this broker still has the disk it had when the group was created; see {@link LostDisk}
+ * @param otherMembers the current number of other members, from which lost data can be rebuilt
+ * @param offsets reads the offsets from this group's entries
+ * @param stateMachines creates empty state machines for building snapshots
  */
 public record RaftGroup(
         ReplicaId id,
@@ -49,7 +49,7 @@ public record RaftGroup(
         return new NodeId(id.brokerId());
     }
 
-    /** Whether the member founded the group, with the disk that it has. */
+    /** Returns whether the member bootstrapped the group with its current disk. */
     boolean foundedHere() {
         return isFounder && founding.isVoter(self());
     }

@@ -35,8 +35,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
 
 /**
- * A member of a Raft group whose log is open: performs what its {@link RaftCore} decides, in the order that {@link Output} demands.
- * Part of {@link RaftActor}.
+ * A running member of a Raft group. It executes the outputs of its {@link RaftCore} in the order that {@link Output}
+ * requires. Part of {@link RaftActor}, which creates it once the log is open.
  */
 final class RaftMember {
 
@@ -67,36 +67,36 @@ final class RaftMember {
     private final LogSender sender;
     private final InSyncWatch inSync = new InSyncWatch();
 
-    /** Leadership is being handed over: because somebody asked for it, or by the member's own decision. */
+    /** Whether a leadership transfer is in progress, either requested or started by the member itself. */
     private boolean transferring;
 
     private RaftCommand.@Nullable TransferLeadership transfer;
 
-    /** Proposals that came during a transfer. */
+    /** Proposals queued during a leadership transfer. */
     private final ArrayDeque<RaftCommand.Propose> held = new ArrayDeque<>();
 
-    /** From when the snapshot is begun until the log's files are shorter. */
+    /** True from the start of building a snapshot until the log prefix has been deleted. */
     private boolean trimming;
-    /** How far the log may be trimmed after that; 0: no further. */
+    /** The index for the prefix truncation that follows the current one, or 0 if there is none. */
     private long trimNext;
 
-    /** What the owner knows of it. */
+    /** The last membership reported to the owner. */
     private Optional<Membership> toldMembership = Optional.empty();
 
     private boolean setAside;
     private boolean damaged;
-    /** As it was told. */
+    /** The last state reported to the metrics. */
     private boolean asleep;
-    /** As it was said. */
+    /** The previous value of the recovering flag, used to log its change once. */
     private boolean wasRecovering;
-    /** Its partition is to be on other brokers. */
+    /** Whether the partition is being reassigned away from this broker. */
     private boolean isToLeave;
 
     private long scheduledMillis = Long.MAX_VALUE;
     private Set<NodeId> watched = Set.of();
     private Set<NodeId> awaited = Set.of();
 
-    /** @param state what the journal has */
+    /** @param state the state recovered from the journal */
     RaftMember(
             ActorContext<RaftCommand> actor,
             TimerScheduler<RaftCommand> timers,
@@ -119,7 +119,7 @@ final class RaftMember {
                 opened,
                 group.offsets(),
                 context.caches(),
-                context.raft().inflightBytesMax(), // the own disk may lag as far as another member's
+                context.raft().inflightBytesMax(), // the local disk may lag as far as a follower may
                 actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER)),
                 context.openLogs().entriesAhead(),
                 context.openLogs().slices(),
@@ -160,12 +160,15 @@ final class RaftMember {
         schedule(core.deadlineMillis());
     }
 
-    /** Whether its log is set aside: it takes part in nothing any more. */
+    /** Returns whether the log is quarantined. The member then no longer participates in the group. */
     boolean isSetAside() {
         return setAside;
     }
 
-    /** Its last words: the others are not to wait for a leader that is gone while its node is well. */
+    /**
+     * Announces that this member is stopping. Its node stays reachable, so the others would otherwise keep waiting for
+     * it as their leader.
+     */
     void resign() {
         core.step(nowMillis(), new Input.Resign()).messages().forEach(peers::send);
     }
@@ -178,7 +181,11 @@ final class RaftMember {
         log.ended();
     }
 
-    /** @return what is to be persisted, and what is to be done then */
+    /**
+     * Handles a command.
+     *
+     * @return the state to persist and the actions to run afterwards
+     */
     Effect<TermAndVote, TermAndVote> on(RaftCommand command) {
         if (command instanceof FromPeer fromPeer) {
             return onPeerMessage(fromPeer.message());
@@ -247,14 +254,17 @@ final class RaftMember {
         return effects.unhandled();
     }
 
-    /** From the failure detector. */
+    /** Handles a notification from the failure detector. */
     private Effect<TermAndVote, TermAndVote> hear(Input reachability) {
         Effect<TermAndVote, TermAndVote> effect = step(reachability);
         tellWhoIsBehind();
         return effect;
     }
 
-    /** So that a leader knows whom its group need not stay awake for. */
+    /**
+     * Updates a leader's view of which members are reachable, so that the group can quiesce without the unreachable
+     * ones.
+     */
     private void lookWhoCanBeReached() {
         if (!core.isLeaderIn(core.term())) {
             return;
@@ -263,7 +273,7 @@ final class RaftMember {
             boolean canBeReached = member.equals(core.self()) || context.peers().isReachable(member.value());
             if (canBeReached == core.isUnreachable(member)) {
                 Input news = canBeReached ? new Input.PeerReachable(member) : new Input.PeerUnreachable(member);
-                performRest(core.step(nowMillis(), news)); // changes no term and no vote
+                performRest(core.step(nowMillis(), news)); // does not change term or vote
             }
         }
     }
@@ -277,12 +287,16 @@ final class RaftMember {
     }
 
     private Effect<TermAndVote, TermAndVote> onMessage(Message message) {
-        // Who has waited in vain for others lets them elect first, and asks again then.
+        // Ignore granted pre-votes while waiting for an election permit. Other groups go first, and this member retries
+        // later.
         boolean isLate = message instanceof Message.PreVoteResponse answer && answer.granted() && campaigns.isAwaited();
         return isLate || isBeyondRoom(message) ? none() : step(new Input.Received(asMuchAsFits(message)));
     }
 
-    /** Who would refuse records for want of room does not take over leadership: whoever offers it tries another next time. */
+    /**
+     * Returns whether this is a leadership transfer to ignore because the disk is too full to accept records. The
+     * leader picks another target next time.
+     */
     private boolean isBeyondRoom(Message message) {
         return message instanceof Message.TimeoutNow
                 && !group.id().isOfMetadata()
@@ -290,9 +304,10 @@ final class RaftMember {
     }
 
     /**
-     * Of what a leader sends to a member that has no room for entries, only the news: that it leads, and what is committed of the log up
-     * to those entries; if this member lacks that as well, as if it came with the very first one. The rest counts as lost on the way. So
-     * the leader's window fills and stays full, and the leader neither misses this member nor sends it the same again and again.
+     * Strips the entries from an append request when the disk is full, leaving a heartbeat with the leader's commit
+     * index. If this member also lacks the previous entry, the request is rewritten to follow the log start. The
+     * entries count as lost in transit. The leader's in-flight window therefore stays full, so it neither considers
+     * this member down nor keeps resending.
      */
     private Message asMuchAsFits(Message message) {
         boolean fits = group.id().isOfMetadata() || context.disk().space().followersTakeRecords();
@@ -309,7 +324,8 @@ final class RaftMember {
 
     private Effect<TermAndVote, TermAndVote> onLogEvent(LogWriter.Event event) {
         if (event instanceof LogWriter.Durable durable) {
-            if (durable.epoch() == core.logEpoch()) { // otherwise it may speak of entries that were cut off since
+            // an older epoch may refer to entries that have since been truncated
+            if (durable.epoch() == core.logEpoch()) {
                 boolean wasBehind = log.isBehind();
                 log.forced(durable.position().index());
                 if (wasBehind && !log.isBehind()) {
@@ -334,7 +350,7 @@ final class RaftMember {
         return none();
     }
 
-    /** Changes no term and no vote. */
+    /** Appends or rejects a proposal. Does not change term or vote. */
     private void propose(RaftCommand.Propose propose) {
         if (!core.mayPropose(propose.term())) {
             owner.tell(new RaftEvent.ProposalRefused(propose.proposalId(), propose.term()));
@@ -347,10 +363,13 @@ final class RaftMember {
         performRest(out);
     }
 
-    /** What stands for the entries is made beside the writing; only its last step is the writer's. */
+    /**
+     * Truncates the log prefix. The snapshot is built concurrently with writes; only the final step runs on the writer.
+     */
     private void trim(long index) {
         if (log.isInGrowingSegment(index)) {
-            writer.tell(LogWriter.Roll.INSTANCE); // so that the next trim finds it full, if nothing is added any more
+            // lets the next truncation delete this segment even if nothing more is appended
+            writer.tell(LogWriter.Roll.INSTANCE);
         }
         LogPosition position = log.trimmableTo(index);
         if (position.index() <= log.start().index()) {
@@ -386,13 +405,13 @@ final class RaftMember {
             writer.tell(new LogWriter.Trim(snapshot));
         } else {
             trimmingEnded();
-            actor.getLog().warn("{} cannot trim its log", group.id(), folded.failure());
+            actor.getLog().warn("{} cannot truncate its log prefix", group.id(), folded.failure());
             LogDamage.in(folded.failure()).ifPresent(problem -> actor.getSelf().tell(new RaftCommand.Damaged(problem)));
         }
         return none();
     }
 
-    // ---------------------------------------------------------------------------------------------------- performing
+    // Executing outputs
 
     private Effect<TermAndVote, TermAndVote> none() {
         return effects.none();
@@ -412,7 +431,10 @@ final class RaftMember {
         return perform(out);
     }
 
-    /** What was held is proposed or refused in the order in which it came: between two proposals nothing may be missing. */
+    /**
+     * Finishes a transfer. Queued proposals are appended or rejected in arrival order, so that no gap opens between
+     * them.
+     */
     private void endTransfer() {
         RaftCommand.TransferLeadership asked = transfer;
         if (asked != null) {
@@ -429,7 +451,7 @@ final class RaftMember {
         }
     }
 
-    /** The order matters: see {@link Output}. */
+    /** Executes an output in the order that {@link Output} requires. */
     private Effect<TermAndVote, TermAndVote> perform(Output out) {
         if (out.hardState().isPresent()) {
             TermAndVote next = TermAndVote.of(out.hardState().get());
@@ -445,14 +467,15 @@ final class RaftMember {
     private void sayWhetherItHasItsVote(boolean recovering) {
         if (wasRecovering && !recovering) {
             boolean votes = core.membership().isVoter(core.self());
-            actor.getLog().info("{} has what the others gave it{}", group.id(), votes ? ", and its vote" : "");
+            actor.getLog().info("{} has caught up from the other replicas{}", group.id(), votes ? " and can vote" : "");
         }
         wasRecovering = recovering;
     }
 
     private void performRest(Output first) {
         if (!core.isLeaderIn(core.term())) {
-            proposeHeld(); // refused, before the owner hears why: surely not done is better than unknown
+            // reject them before the role change is reported: a definite failure is better than an unknown outcome
+            proposeHeld();
         }
         ArrayDeque<Output> todo = new ArrayDeque<>();
         todo.add(first);
@@ -482,19 +505,22 @@ final class RaftMember {
         transferring = core.isTransferring();
         if (transferring && !wasTransferring && transfer == null) {
             if (isToLeave) {
-                actor.getLog().info("{} hands leadership over: it moves to other brokers", group.id());
+                actor.getLog().info("{} is transferring leadership because it is being reassigned to other brokers", group.id());
             } else {
                 actor.getLog()
-                        .warn("{} hands leadership over: its own disk lags, or is in no state to lead", group.id());
+                        .warn("{} is transferring leadership because its disk is lagging or unfit for a leader", group.id());
             }
         } else if (!transferring && wasTransferring) {
             endTransfer();
         }
     }
 
-    /** The group has taken this member's vote, and gives it everything again when it is back. */
+    /**
+     * Quarantines the log. The group has already removed this member's vote and will replicate everything to it after
+     * the restart.
+     */
     private void setLogAside() {
-        actor.getLog().warn("{} sets its damaged log aside, and is rebuilt from the other replicas", group.id());
+        actor.getLog().warn("{} is quarantining its corrupted log and will be rebuilt from the other replicas", group.id());
         setAside = true;
         context.openLogs().closed(group.id());
         writer.tell(LogWriter.SetAside.INSTANCE);
@@ -534,11 +560,12 @@ final class RaftMember {
         out.install().ifPresent(snapshot -> {
             actor.getLog()
                     .info(
-                            "{} goes on from a snapshot at entry {}",
+                            "{} is installing a snapshot at index {}",
                             group.id(),
                             snapshot.position().index());
             log.restartedAfter(snapshot);
-            // Before the files change: or a read that fails for that would look like a fault.
+            // Notify the owner before the files change. Otherwise a read that fails because of the reset would look
+            // like a fault.
             owner.tell(new RaftEvent.SnapshotInstalled(snapshot));
             writer.tell(new LogWriter.Reset(core.logEpoch(), snapshot));
         });
@@ -553,7 +580,7 @@ final class RaftMember {
         owner.tell(new RaftEvent.Appended(out.append()));
     }
 
-    /** Last: the way by others' disks is the longer one. */
+    /** Writes to the local log. This comes after sending, because the path through the followers' disks is longer. */
     private void writeLog(Output out) {
         if (out.truncateFrom().isPresent() || !out.append().isEmpty()) {
             writer.tell(new LogWriter.Write(core.logEpoch(), out.truncateFrom(), out.append()));
@@ -564,7 +591,8 @@ final class RaftMember {
         out.roleChange().ifPresent(change -> {
             OptionalInt leader =
                     change.leader().map(NodeId::value).map(OptionalInt::of).orElse(OptionalInt.empty());
-            // Who leads is worth a line; on the way there are several for each partition of a broker that dies.
+            // Log at INFO only once a leader is known. When a broker dies, each of its partitions goes through several
+            // intermediate states.
             actor.getLog()
                     .atLevel(leader.isPresent() ? Level.INFO : Level.DEBUG)
                     .addKeyValue("term", change.term())
@@ -585,12 +613,16 @@ final class RaftMember {
                 tellWhoIsBehind();
             }
         });
-        tellMembership(); // before what was committed with it: by that a leader judges whether a move is done
+        // must precede the commit event, because the leader uses it to decide whether a reassignment is complete
+        tellMembership();
         out.committed().ifPresent(index -> owner.tell(new RaftEvent.Committed(index, core.hasAllCommittedEntries())));
         out.reads().forEach(read -> owner.tell(new RaftEvent.ReadIndexAnswered(read.readId(), read.outcome())));
     }
 
-    /** One timer, moved only when something is due earlier than it: most deadlines move on before they come. */
+    /**
+     * Schedules the single timer. It is reset only for an earlier deadline, because most deadlines are extended before
+     * they expire.
+     */
     private void schedule(long deadlineMillis) {
         if (deadlineMillis < scheduledMillis) {
             scheduledMillis = deadlineMillis;

@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * The bytes of a Raft {@link Message}: type (1 byte), from, to (4 each), term (8), then the fields in order; an entry is term
- * (8), type (1), length (4) and payload, its index following from the place.
+ * The binary encoding of a Raft {@link Message}: type (1 byte), from and to (4 each), term (8), then the remaining
+ * fields in order. An entry is term (8), type (1), length (4) and payload. Its index is implied by its position.
  */
 final class RaftMessageCodec {
     private static final int ENTRY_BYTES = 13;
@@ -42,7 +42,7 @@ final class RaftMessageCodec {
         return FIELDS_BYTES_MAX + ENTRY_BYTES * entries;
     }
 
-    /** Everything in one buffer, payloads copied. */
+    /** Encodes a message into one buffer, copying the payloads. */
     static void write(Message message, ByteBuffer to) {
         write(
                 message,
@@ -50,7 +50,7 @@ final class RaftMessageCodec {
                 (payload, written) -> written.put(payload.array(), payload.arrayOffset(), payload.sizeBytes()));
     }
 
-    /** The same bytes in pieces, payloads not copied. */
+    /** Encodes a message as a list of buffers, without copying the payloads. */
     static List<ByteBuffer> pieces(Message message) {
         List<ByteBuffer> pieces = new ArrayList<>();
         ByteBuffer fields = ByteBuffer.allocate(fieldBytesBound(message));
@@ -64,7 +64,7 @@ final class RaftMessageCodec {
         return pieces;
     }
 
-    /** Has the bytes of a payload follow what is written so far, which ends with their number. */
+    /** Appends a payload after the bytes written so far, which end with its length. */
     private interface PayloadSink {
         void put(Payload payload, ByteBuffer written);
     }
@@ -154,15 +154,19 @@ final class RaftMessageCodec {
         } else if (message instanceof Message.Resigned) {
             return 17;
         }
-        throw new IllegalArgumentException("no code for " + message.getClass());
+        throw new IllegalArgumentException("No type code for " + message.getClass());
     }
 
-    /** Payloads are copied out of the buffer. */
+    /** Decodes a message, copying the payloads out of the buffer. */
     static Message read(ByteBuffer from) {
         return read(from, LengthPrefixed::getPayload);
     }
 
-    /** @param from on the heap; payloads keep it, and nobody may write to it any more */
+    /**
+     * Decodes a message without copying the payloads.
+     *
+     * @param from a heap buffer that the payloads refer to; it must not be modified afterwards
+     */
     static Message readSharing(ByteBuffer from) {
         return read(from, LengthPrefixed::sharePayload);
     }
@@ -192,7 +196,7 @@ final class RaftMessageCodec {
                 new Message.SnapshotReceived(sender, to, term, getSnapshotId(from), from.getInt(), from.getLong());
             case 16 -> new Message.RebuildRequest(sender, to, term, from.getLong());
             case 17 -> new Message.Resigned(sender, to, term);
-            default -> throw new IllegalArgumentException("no Raft message has type " + type);
+            default -> throw new IllegalArgumentException("Unknown Raft message type " + type);
         };
     }
 
@@ -202,7 +206,7 @@ final class RaftMessageCodec {
         long commitIndex = from.getLong();
         int count = from.getInt();
         if (count < 0 || count > from.remaining() / ENTRY_BYTES) {
-            throw new IllegalArgumentException(count + " entries with " + from.remaining() + " bytes left");
+            throw new IllegalArgumentException("Invalid entry count " + count + " with " + from.remaining() + " bytes left");
         }
         List<Entry> entries = new ArrayList<>(count);
         for (int i = 1; i <= count; i++) {
@@ -213,7 +217,7 @@ final class RaftMessageCodec {
         return new Message.AppendRequest(sender, to, term, previous, entries, commitIndex);
     }
 
-    /** A reason's code, or 0 and the index. */
+    /** Writes the code of a refusal reason, or 0 followed by the read index. */
     private static void putOutcome(ByteBuffer to, ReadOutcome outcome) {
         if (outcome instanceof ReadOutcome.Refused refused) {
             to.put(refused.reason().code());

@@ -10,20 +10,21 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
- * What those who go through old entries will ask for next, read from disk while they are busy with what came before. All replicas of one
- * broker share a number of places, each for what one fetch may take. A place that nobody comes back to is given away only after others have
- * asked for it many times, so that more readers than places do not read everything twice.
+ * A read-ahead cache for consumers of old entries. The next entries are read from disk while the consumer processes the
+ * previous ones. All replicas of a broker share a fixed number of slots, each holding one fetch. An unclaimed slot is
+ * evicted only after many other requests, so that having more readers than slots does not cause everything to be read
+ * twice.
  *
  * <p>Thread-safe.
  */
 final class ReadAhead {
-    /** Enough to keep a fast disk busy; 16 MiB with the usual size of an answer. */
+    /** Enough to keep a fast disk busy. Uses 16 MiB at the default response size. */
     static final int PLACES = 16;
 
-    /** So often, for each place, others are turned away before the oldest has to go. */
+    /** The number of requests per slot after which the oldest unclaimed slot may be evicted. */
     private static final int TURNED_AWAY_MAX = 4;
 
-    /** What will be asked for, of one log. */
+    /** Identifies an expected read. */
     private record Key(CachedLog log, long offset) {}
 
     private record Place(CompletionStage<List<Entry>> read, long since) {}
@@ -32,20 +33,20 @@ final class ReadAhead {
     private final Map<Key, Place> taken = new LinkedHashMap<>();
     private long asked;
 
-    /** @param places 0: nothing is read ahead */
+    /** @param slotsMax the number of slots; 0 disables read-ahead */
     ReadAhead(int places) {
         this.places = places;
     }
 
-    /** What was read, or is being read, from this offset on; it is here no more then. */
+    /** Removes and returns the completed or in-flight read that starts at this offset. */
     synchronized Optional<CompletionStage<List<Entry>>> take(CachedLog log, long offset) {
         return Optional.ofNullable(taken.remove(new Key(log, offset))).map(Place::read);
     }
 
     /**
-     * Begins to read, if there is room and it has not begun.
+     * Starts a read, unless it has already started or no slot is available.
      *
-     * @return what is being read, or was
+     * @return the completed or in-flight read
      */
     synchronized Optional<CompletionStage<List<Entry>>> begin(
             CachedLog log, long offset, Supplier<CompletionStage<List<Entry>>> read) {
@@ -57,7 +58,7 @@ final class ReadAhead {
         return Optional.ofNullable(taken.get(key)).map(Place::read);
     }
 
-    /** Nobody reads this log any more. */
+    /** Evicts all slots of a log that is being closed. */
     synchronized void forget(CachedLog log) {
         taken.keySet().removeIf(key -> key.log().equals(log));
     }

@@ -1,15 +1,15 @@
 package io.millrace.partition.replica;
 
 /**
- * Who may answer a read, and what it must know.
+ * Specifies which replicas may serve a read, and with what consistency.
  *
- * @param anyReplica also one that does not lead. It answers from what it knows to be committed, which may be less than the leader
- *     knows; what it cannot tell from that – that an offset does not exist – it leaves to the leader
- * @param linearizable only with everything that was acknowledged before the read was asked: who answers makes sure with a
- *     majority first
+ * @param anyReplica whether a follower may serve the read. A follower returns what it knows to be committed, which may
+ *     lag behind the leader. It cannot tell that an offset does not exist, so it redirects such reads to the leader.
+ * @param linearizable whether the read must see every write acknowledged before it. The replica confirms this with a
+ *     quorum first.
  */
 public record ReadMode(boolean anyReplica, boolean linearizable) {
-    /** By the leader, with all that it knows to be committed. */
+    /** A read from the leader, up to its commit index. */
     public static final ReadMode LEADER = new ReadMode(false, false);
 
     private static final int ANY_REPLICA = 1;
@@ -21,7 +21,7 @@ public record ReadMode(boolean anyReplica, boolean linearizable) {
 
     static ReadMode ofCode(byte code) {
         if ((code & ~(ANY_REPLICA | LINEARIZABLE)) != 0) {
-            throw new IllegalArgumentException("no read mode has code " + code);
+            throw new IllegalArgumentException("Unknown read mode code " + code);
         }
         return new ReadMode((code & ANY_REPLICA) != 0, (code & LINEARIZABLE) != 0);
     }

@@ -18,38 +18,38 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a replica answers to those who read: from its log, never beyond what is committed, and perhaps later. What a replica that
- * does not lead cannot tell, it leaves to the leader.
+ * Serves a replica's fetch and offset requests from the committed part of its log, including long polls. A follower
+ * redirects requests that it cannot decide to the leader.
  */
 final class Reads {
 
-    /** The replica that is read, as it stands at the time of each call. */
+    /** A live view of the replica. */
     interface Replica {
-        /** Why it has ended; null while it has not. */
+        /** Returns why the replica has stopped, or null while it is running. */
         @Nullable String problem();
 
-        /** Whether it leads, and knows what is committed. */
+        /** Returns whether the replica is the leader and knows the current commit index. */
         boolean isServing();
 
-        /** Whether its log is open. */
+        /** Returns whether the log is open. */
         boolean isOpen();
 
         OptionalInt leader();
 
-        /** Only if it is open. */
+        /** Returns the log, which must be open. */
         ReplicaLog log();
 
-        /** As {@link #log()}. */
+        /** Returns the offsets. As for {@link #log()}, the log must be open. */
         PartitionOffsets offsets();
 
-        /** A reader has met this. */
+        /** Reports corruption that a read encountered. */
         void damaged(String problem);
 
-        /** What must be committed here before a read is linearizable? To be answered by {@link #indexAnswered}. */
+        /** Sends a ReadIndex request to Raft. The result must be passed to {@link #indexAnswered}. */
         void askReadIndex(long readId);
     }
 
-    /** What the replica's actor hears from here, and gives back to {@link #on}. */
+    /** Messages that this class sends to the replica's actor, which must pass them to {@link #on}. */
     sealed interface Internal extends ReplicaMessage {}
 
     private record FetchRead(Fetch fetch, List<Entry> entries, @Nullable Throwable failure) implements Internal {}
@@ -58,7 +58,10 @@ final class Reads {
 
     private record FetchTimedOut(WaitingFetches.Key key) implements Internal {}
 
-    /** @param highWatermark when the search began: what was committed since was not searched, and is still to be read */
+    /**
+     * @param highWatermark the high watermark when the search started; later records were not searched, so the client
+     *     must still read them
+     */
     private record TimestampFound(
             GetOffsets get, long highWatermark, Optional<TimedOffset> found, @Nullable Throwable failure)
             implements Internal {}
@@ -67,7 +70,7 @@ final class Reads {
         OVER
     }
 
-    /** So long, and up to twice that, a linearizable read waits for a replica that is behind. */
+    /** A linearizable read waits between one and two of these intervals for a lagging replica. */
     private static final Duration FRESH_READS_WAIT = Duration.ofSeconds(1);
 
     private final ActorContext<ReplicaMessage> actor;
@@ -78,7 +81,7 @@ final class Reads {
     private final LoadMeter load;
     private final WaitingFetches waiting;
     private final FreshReads fresh;
-    /** As it was when those that wait heard of it last. */
+    /** The commit index that the delayed fetches were last checked against. */
     private long commitIndex;
 
     Reads(
@@ -114,16 +117,18 @@ final class Reads {
         }
     }
 
-    /** There may be more to read. */
+    /** Completes the waiting reads that the new commit index satisfies. */
     void committed() {
         long before = commitIndex;
         commitIndex = replica.offsets().commitIndex();
-        // Before others begin to wait: they have seen what is new.
+        // Do this first. Fetches that are delayed by the next step have already seen the new records.
         waiting.takeSatisfied(waiting.isAnyWaitingForMuch() ? bytesAfter(before) : Long.MAX_VALUE, this::serve);
         fresh.committed(commitIndex, this::serve);
     }
 
-    /** Of the records that are committed after this entry; as much as can be if memory does not tell. */
+    /**
+     * Returns the bytes of records committed after this index, or {@link Long#MAX_VALUE} if they are not all cached.
+     */
     private long bytesAfter(long index) {
         if (index >= commitIndex) {
             return 0;
@@ -154,7 +159,7 @@ final class Reads {
         }
     }
 
-    /** Whoever waits hears why it waits in vain, or goes to the leader. */
+    /** Fails all waiting reads with the replica's error or a redirect to the leader. */
     void servesNoMore() {
         waiting.takeAll(this::refuse);
         fresh.takeAll(this::refuse);
@@ -228,7 +233,7 @@ final class Reads {
 
     private void serve(GetOffsets get) {
         if (!replica.isServing() && replica.offsets().commitIndex() == 0) {
-            refuse(get); // it has just started, and does not know yet what is committed
+            refuse(get); // the replica has just started and does not know the commit index yet
         } else if (get.timestampMillis().isEmpty()) {
             answer(get, offsets(get, replica.offsets().highWatermark(), Optional.empty()));
         } else {
@@ -248,7 +253,7 @@ final class Reads {
         if (search.failure() != null) {
             answer(get, cannotRead(get.requestId(), "timestamps", search.failure()));
         } else if (search.found().isEmpty() && !replica.isServing()) {
-            refuse(get); // the leader may have one
+            refuse(get); // the leader may have a matching record
         } else {
             answer(get, offsets(get, search.highWatermark(), search.found()));
         }
@@ -262,9 +267,9 @@ final class Reads {
         long earliest = replica.log().startOffset();
         long latest = replica.offsets().highWatermark();
         if ((fetch.offset() < earliest || fetch.offset() > latest) && !replica.isServing()) {
-            refuse(fetch); // the leader may have it
+            refuse(fetch); // the leader may have this offset
         } else if (fetch.offset() > latest && !fetch.mode().linearizable()) {
-            read(fetch.linearizable()); // perhaps there is a later leader, who has it
+            read(fetch.linearizable()); // a newer leader may have this offset
         } else if (fetch.offset() < earliest || fetch.offset() > latest) {
             answer(fetch, new PartitionReply.OffsetOutOfRange(fetch.requestId(), earliest, latest));
         } else if (fetch.offset() == latest) {
@@ -317,7 +322,7 @@ final class Reads {
         if (!replica.isServing()
                 && replica.problem() == null
                 && LogDamage.in(failure).isEmpty()) {
-            return refusal(requestId); // it may have been cut, or replaced, under the reader
+            return refusal(requestId); // the log may have been truncated or replaced during the read
         }
         LogDamage.in(failure)
                 .ifPresentOrElse(replica::damaged, () -> actor.getLog().error("{} cannot read {}", id, what, failure));
@@ -330,7 +335,7 @@ final class Reads {
     }
 
     private void waitOrAnswer(Fetch fetch, LogSlice batches) {
-        // What ends before the end holds as much as it may: no wait would add to it.
+        // A result that ends before the high watermark has hit the size limit, so waiting would add nothing.
         boolean cut =
                 !batches.isEmpty() && batches.nextOffset() < replica.offsets().highWatermark();
         boolean enough = cut || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());

@@ -15,13 +15,13 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Takes duplicates out of a request. Only the batches that have some are encoded anew, compressed as they were; and without their
- * producer, whose numbers count records that are not there any more.
+ * Removes duplicate records from a request. Only batches that contain duplicates are re-encoded, with their original
+ * compression. They lose their producer id, because its sequence numbers would count the removed records.
  */
 final class RecordsLeftOut {
     private RecordsLeftOut() {}
 
-    /** @return the very batches if there are no duplicates, and empty if there is nothing else */
+    /** @return the same payload if there are no duplicates, or an empty one if all records are duplicates */
     static Payload without(List<DuplicateRecord> duplicates, Payload batches) {
         if (duplicates.isEmpty()) {
             return batches;
@@ -54,7 +54,7 @@ final class RecordsLeftOut {
             StoredRecord record = records.toRecord();
             if (!places.contains(place)
                     && !builder.tryAppend(record.timestampMillis(), record.key(), record.value(), record.headers())) {
-                throw new IllegalStateException("a record does not fit where it did before");
+                throw new IllegalStateException("Record does not fit into the re-encoded batch");
             }
         }
         return builder.build(batch.compression(), new CompressionTypes(Set.of(batch.compression())));

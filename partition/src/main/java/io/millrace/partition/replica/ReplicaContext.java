@@ -8,20 +8,20 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
- * What all replicas of one broker share.
+ * The resources shared by all replicas of a broker.
  *
- * @param disk has their logs
- * @param openLogs those of this broker's replicas, for the {@link Scrubber}
- * @param led the partitions that are led here, with what passes there
- * @param caches of their recent entries
- * @param campaigns lets only so many of the groups elect at a time
- * @param throttle of what leaders send to members that catch up
- * @param metrics hears what all of them do
- * @param links carry the messages of groups; where there is none, {@code peers} do
- * @param watch wakes replicas of idle groups
- * @param clusterId of this broker; empty while it knows none
- * @param monotonicMillis a clock that never goes back and counts on while the process is stopped
- * @param wallClockMillis since 1970; only for what leaders write into the log
+ * @param disk stores the logs
+ * @param openLogs the open logs, for the {@link Scrubber}
+ * @param ledPartitions the partitions that this broker leads, with their load
+ * @param caches memory for recent entries
+ * @param electionLimiter limits concurrent elections
+ * @param throttle limits what leaders send to catching-up members
+ * @param metrics receives the measurements of all replicas
+ * @param connections carry Raft messages; {@code peers} is the fallback when there is no connection
+ * @param reachabilityWatcher wakes the replicas of quiesced groups
+ * @param clusterId this broker's cluster id; an empty string until it is known
+ * @param monotonicMillis a monotonic clock that keeps running while the process is paused
+ * @param wallClockMillis epoch milliseconds; used only for timestamps that leaders write to the log
  */
 public record ReplicaContext(
         Disk disk,
@@ -39,11 +39,11 @@ public record ReplicaContext(
         Supplier<String> clusterId,
         LongSupplier monotonicMillis,
         LongSupplier wallClockMillis) {
-    /** Configuration path of the dispatcher on which log I/O may block. */
+    /** The configuration path of the dispatcher for blocking log I/O. */
     public static final String LOG_DISPATCHER = "millrace.log-dispatcher";
 
-    /** That on which logs are read that are about to be trimmed, which may take minutes. */
-    static final String TRIM_DISPATCHER = "millrace.trim-dispatcher";
+    /** The configuration path of the dispatcher that builds snapshots for prefix truncation, which can take minutes. */
+    static final String TRIM_DISPATCHER = "millrace.snapshot-dispatcher";
 
     public ReplicaContext withLog(LogSettings settings) {
         return new ReplicaContext(

@@ -5,27 +5,27 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * One replica of one partition: the name of its sharded entity, of its directory and of its journal.
+ * Identifies one replica of a partition. It names the replica's sharded entity, directory and journal.
  *
- * @param topic its name
- * @param topicId told apart from an earlier topic of the same name by this; 0 for the cluster's own metadata
- * @param brokerId where it lives, for ever
+ * @param topic the topic name
+ * @param topicId distinguishes the topic from earlier ones with the same name; 0 for the metadata group
+ * @param brokerId the broker that hosts the replica; it never changes
  */
 public record ReplicaId(String topic, long topicId, int partition, int brokerId) {
     private static final Pattern FORMAT =
             Pattern.compile("(?<topic>.+)-(?<partition>\\d+)~(?<id>\\d+)@(?<broker>\\d+)");
 
-    /** Whether it is of the cluster's own metadata. */
+    /** Returns whether this replica belongs to the metadata group. */
     public boolean isOfMetadata() {
         return topicId == 0;
     }
 
-    /** The replica of the same partition on another broker. */
+    /** Returns the id of the same partition's replica on another broker. */
     public ReplicaId on(int otherBrokerId) {
         return new ReplicaId(topic, topicId, partition, otherBrokerId);
     }
 
-    /** The Raft group that this replica is a member of, e.g. {@code orders-0~17}; a legal file name. */
+    /** Returns the name of the Raft group, such as {@code orders-0~17}. It is a valid file name. */
     public String group() {
         return topic + "-" + partition + "~" + topicId;
     }
@@ -34,13 +34,15 @@ public record ReplicaId(String topic, long topicId, int partition, int brokerId)
         return new GroupKey(topicId, partition);
     }
 
-    /** For example {@code orders-0~17@2}. */
+    /** Returns the sharded entity id, such as {@code orders-0~17@2}. */
     public String entityId() {
         return group() + "@" + brokerId;
     }
 
     /**
-     * @throws IllegalArgumentException if this is not what {@link #entityId} makes
+     * Parses an entity id.
+     *
+     * @throws IllegalArgumentException if it does not have the format of {@link #entityId}
      */
     public static ReplicaId parse(String entityId) {
         Matcher matcher = FORMAT.matcher(entityId);

@@ -10,60 +10,63 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * A replica's log, for reading, from any thread and without blocking it. Ask only for entries that are known to have been
- * appended. A stage fails with {@link java.io.IOException} if the disk does, or finds damage.
+ * A thread-safe, non-blocking read view of a replica's log. Callers must request only entries that are known to have
+ * been appended. A stage fails with {@link java.io.IOException} on a disk error or corruption.
  */
 public interface ReplicaLog {
 
     /**
-     * Entries from {@code fromIndex} to at most {@code toIndex} and, after the first, at most {@code maxBytes}, in order;
-     * already complete if they are in memory.
+     * Reads entries in order from {@code fromIndex} up to {@code toIndex}, limited to {@code maxBytes} but at least one
+     * entry. The stage is already complete if the entries are cached.
      */
     CompletionStage<List<Entry>> read(long fromIndex, long toIndex, int maxBytes);
 
     /**
-     * Entries from the one that holds the record with this offset to at most {@code toIndex} and, after the first, at most
-     * {@code maxBytes}, in order; already complete if they are in memory.
+     * Reads entries in order from the one that contains this offset up to {@code toIndex}, limited to {@code maxBytes}
+     * but at least one entry. The stage is already complete if the entries are cached.
      */
     CompletionStage<List<Entry>> readFromOffset(long offset, long toIndex, int maxBytes);
 
     /**
-     * The same, left in the files where they are, if they are there and of a size that is worth it.
+     * Returns the file regions that hold the entries from this offset on, for a zero-copy send, if they are large
+     * enough to be worth it.
      *
-     * @param maxBytes not more, not even one entry
-     * @return nothing if they are to be read: also when they are in memory, and when something is wrong with them
+     * @param maxBytes a strict limit, which also applies to the first entry
+     * @return empty if the caller should read the entries instead, for example because they are cached or fail
+     *     validation
      */
     default CompletionStage<Optional<FileSlice>> sliceFromOffset(long offset, long toIndex, int maxBytes) {
         return CompletableFuture.completedFuture(Optional.empty());
     }
 
     /**
-     * The first record that has this timestamp or a later one, in the entries up to {@code toIndex}. Found by the segments'
-     * indexes: a few kilobytes are read, and one batch is decoded.
+     * Finds the first record with this timestamp or a later one in the entries up to {@code toIndex}. The segment
+     * indexes limit the work to reading a few kilobytes and decoding one batch.
      */
     CompletionStage<Optional<TimedOffset>> findTimestamp(long timestampMillis, long toIndex);
 
-    /** What stands for the entries before the first; empty if there never were any. */
+    /** Returns the snapshot that precedes the first entry, or empty if the log was never truncated. */
     CompletionStage<Optional<Snapshot>> startSnapshot();
 
-    /** The offset that follows the last record at or before this index. */
+    /** Returns the offset after the last record at or before this index. */
     CompletionStage<Long> nextOffsetAt(long index);
 
     /**
-     * Whether so much waits for the disk that nothing should be added; {@link RaftEvent.CaughtUp} follows when it is over. A
-     * leader whose own disk is slow or stuck could otherwise go on with the others' until its memory is full.
+     * Returns whether so much data is waiting to be flushed that appends should pause. {@link RaftEvent.CaughtUp}
+     * signals when to resume. Without this, a leader with a slow or stuck disk would keep committing through its
+     * followers until it ran out of memory.
      */
     boolean isBehind();
 
-    /** The index of the first entry in the log, present or to come. */
+    /** Returns the index of the first entry, or of the next one if the log is empty. */
     long firstIndex();
 
-    /** The offset of the first record in the log. */
+    /** Returns the offset of the first record in the log. */
     long startOffset();
 
-    /** Bytes on disk. */
+    /** Returns the size on disk. */
     long sizeBytes();
 
-    /** In order; the last one is still growing. */
+    /** Returns the segments in order. The last one is the active segment. */
     List<SegmentSummary> segments();
 }

@@ -4,31 +4,33 @@ import akka.actor.typed.ActorRef;
 import io.millrace.partition.raft.Message;
 
 /**
- * What may be sent to a replica by its {@link ReplicaId} alone, through sharding. Sending any of these to a replica of
- * this cluster's metadata starts it on its broker; a replica that its broker's metadata does not know ends at once.
+ * A message that can be sent to a replica by its {@link ReplicaId} through cluster sharding. Any such message starts
+ * the replica on its broker. A replica that is not in its broker's metadata stops immediately.
  */
 public interface ReplicaMessage {
 
-    /** Start, if it does not run yet. */
+    /** Starts the replica if it is not running. */
     enum Open implements ReplicaMessage {
         INSTANCE
     }
 
-    /** Stop: another has taken the place of this one, which has let go of its files. Only from its supervisor. */
+    /**
+     * Stops a replica that has closed its files and has been replaced by a new instance. Sent only by its supervisor.
+     */
     enum End implements ReplicaMessage {
         INSTANCE
     }
 
-    /** Stop, close the files and delete them: nobody needs this replica any more. Only from its own broker. */
+    /** Stops a replica that is no longer needed and deletes its files. Local only. */
     enum Delete implements ReplicaMessage {
         INSTANCE
     }
 
     /**
-     * A Raft message from the same group's member on another broker.
+     * A Raft message from a member of the same group on another broker.
      *
-     * @param clusterId of the sender; the receiver ignores a message from another cluster
-     * @param sender answers go there, so that sharding is needed for the first message only
+     * @param clusterId the sender's cluster id; messages from another cluster are ignored
+     * @param sender the destination for responses, so that only the first message goes through sharding
      */
     record PeerMessage(String clusterId, ActorRef<PeerMessage> sender, Message message) implements ReplicaMessage {}
 }

@@ -1,40 +1,43 @@
 package io.millrace.partition.replica;
 
 /**
- * What the replicas of one broker do, for whoever counts it. Called by the threads that do it, once a proposal, message or force and
- * never once a record: an implementation is quick, takes no lock and throws nothing.
+ * Metrics callbacks for the replicas of a broker. They run on the replicas' threads once per proposal, message or
+ * fsync, never per record. Implementations must be fast, lock-free and must not throw.
  */
 public interface ReplicaMetrics {
-    /** Nobody counts. */
+    /** Discards all measurements. */
     ReplicaMetrics NONE = new ReplicaMetrics() {};
 
-    /** A leader has made one proposal of so many requests, with so many records. */
+    /** Records that a leader merged requests into one proposal. */
     default void proposed(long requests, long records, int sizeBytes) {}
 
-    /** A leader's proposal was committed so long after it was made. */
+    /** Records the time from proposal to commit. */
     default void committed(long nanos) {}
 
-    /** So many bytes more, or fewer if negative, are proposed and not committed, or wait for a proposal. */
+    /** Records a change, possibly negative, in the bytes that are queued or proposed but not committed. */
     default void queued(long moreBytes) {}
 
-    /** A leader has sent entries to a follower. */
+    /** Records that a leader sent entries to a follower. */
     default void replicated(int sizeBytes) {}
 
-    /** A leader has sent entries, or a piece of a snapshot, to a member that catches up. */
+    /** Records that a leader sent entries or a snapshot chunk to a catching-up member. */
     default void caughtUpBy(int sizeBytes) {}
 
-    /** What is to be sent to a member that catches up waits for so long. */
+    /** Records how long a send to a catching-up member is delayed. */
     default void throttled(long millis) {}
 
-    /** A replica stands for election; an inquiry whether it would be elected (pre-vote) does not count. */
+    /** Records that a replica started an election. Pre-votes do not count. */
     default void campaigned() {}
 
-    /** A replica leads from now on. */
+    /** Records that a replica became leader. */
     default void elected() {}
 
-    /** A log was forced to disk, and that took so long. */
+    /** Records the duration of a log fsync. */
     default void forced(long nanos) {}
 
-    /** From now on a replica sleeps, so that there is nothing to say about it; or it does no more. Damage is something to say. */
+    /**
+     * Records whether a replica is quiesced and so has no status to report. A replica with a corrupted log is never
+     * reported as quiesced.
+     */
     default void asleep(ReplicaId replica, boolean asleep) {}
 }

@@ -24,10 +24,10 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 
 /**
- * Writes what carries records or is said often – peer messages, produce, fetch and their answers – straight into Artery's
- * buffers. Payloads are copied once on each side.
+ * The Akka serializer for frequent messages and those that carry records: Raft messages, produce and fetch requests,
+ * and their replies. It writes directly into Artery's buffers, so payloads are copied once on each side.
  *
- * <p>A format change needs a new manifest: brokers of two versions talk during a rolling upgrade.
+ * <p>A format change requires a new manifest, because brokers of two versions communicate during a rolling upgrade.
  */
 public final class ReplicaSerializer extends SerializerWithStringManifest implements ByteBufferSerializer {
     private static final String PEER = "P";
@@ -118,7 +118,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         } else if (message instanceof ReplicaMessage.Open) {
             return OPEN;
         }
-        throw new IllegalArgumentException("not for this serializer: " + message.getClass());
+        throw new IllegalArgumentException("Unsupported message type: " + message.getClass());
     }
 
     @Override
@@ -150,7 +150,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         return fixed;
     }
 
-    /** In big-endian order, whatever order the buffer comes in: Artery's are little-endian, those of wrapped messages not. */
+    /** Always writes big-endian. Artery's buffers are little-endian, but those of wrapped messages are not. */
     @Override
     public void toBinary(Object message, ByteBuffer to) {
         ByteOrder order = to.order();
@@ -242,7 +242,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             to.putLong(failed.requestId());
             putString(to, failed.problem());
         } else if (!(message instanceof ReplicaMessage.Open)) {
-            throw new IllegalArgumentException("not for this serializer: " + message.getClass());
+            throw new IllegalArgumentException("Unsupported message type: " + message.getClass());
         }
     }
 
@@ -390,7 +390,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static List<DuplicateRecord> getDuplicates(ByteBuffer from) {
         int count = from.getInt();
         if (count < 0 || count > from.remaining() / DUPLICATE_BYTES) {
-            throw new IllegalArgumentException(count + " duplicates with " + from.remaining() + " bytes left");
+            throw new IllegalArgumentException("Invalid duplicate count " + count + " with " + from.remaining() + " bytes left");
         }
         List<DuplicateRecord> duplicates = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {
@@ -409,7 +409,7 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
         } else if (verdict instanceof SequenceVerdict.UnknownProducer) {
             to.put((byte) 4);
         } else {
-            throw new IllegalArgumentException("no refusal: " + verdict);
+            throw new IllegalArgumentException("Verdict is not a rejection: " + verdict);
         }
     }
 

@@ -15,15 +15,15 @@ import java.util.function.Function;
 import java.util.function.IntPredicate;
 
 /**
- * Replicas as sharded entities, each pinned to its broker: starting one is sending it a message.
+ * Runs replicas as sharded entities, each pinned to its broker. Sending a message to a replica starts it.
  *
- * <p>A message for a broker that is away is dropped at the sender, because a shard region would keep it and deliver it
+ * <p>The sender drops messages for an unreachable broker, because a shard region would buffer them and deliver them
  * late.
  */
 public final class ReplicaSharding implements PeerRouter {
     private static final EntityTypeKey<ReplicaMessage> KEY = EntityTypeKey.create(ReplicaMessage.class, "replica");
 
-    /** Where Akka has what knows the places of all replicas, on the oldest member. */
+    /** The actor path of the shard coordinator, which runs on the oldest cluster member. */
     public static final String COORDINATOR_PATH = "/system/sharding/" + KEY.name() + "Coordinator/singleton";
 
     private final ActorRef<ShardingEnvelope<ReplicaMessage>> region;
@@ -35,9 +35,11 @@ public final class ReplicaSharding implements PeerRouter {
     }
 
     /**
-     * @param reachable whether the broker with this id is a reachable, Up member
-     * @param behavior of a replica of this broker; empty if it has none of that id (any more, or yet): messages for it are
-     *     dropped
+     * Initializes the shard region.
+     *
+     * @param reachable whether the broker with this id is a reachable member with status Up
+     * @param behavior creates a local replica; empty if this broker does not currently host it, in which case its
+     *     messages are dropped
      */
     public static ReplicaSharding init(
             ActorSystem<?> system,
@@ -51,7 +53,7 @@ public final class ReplicaSharding implements PeerRouter {
         return new ReplicaSharding(region, reachable);
     }
 
-    /** Whoever writes to a replica that is not there yet says it again. */
+    /** Drops the message. Senders retry if the replica does not exist yet. */
     private static Behavior<ReplicaMessage> unknown() {
         return Behaviors.receiveMessage(dropped -> Behaviors.stopped());
     }

@@ -7,16 +7,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a broker must know to run a replica.
+ * Everything a broker needs to run a replica.
  *
- * @param founders the brokers that the group was founded on, the preferred leader first
- * @param isFounder whether this is one of them, and the broker's data directory was there when the group was made; if not, and there
- *     is nothing on the disk, then it is lost, or the replica joins
- * @param others how many other brokers hold the partition now, so that what is not here can be had from them
- * @param flush of its topic
- * @param retention of its topic
- * @param minInSync of its topic: with fewer voters in sync, itself among them, a leader takes no records
- * @param dedup of its topic, if records are compared by content
+ * @param bootstrapBrokers the brokers that the group was created on, the preferred leader first
+ * @param isBootstrapMember whether this broker is one of them and still has the data directory it had then. If not, an
+ *     empty directory means that the data was lost or that the replica is joining.
+ * @param otherReplicas the number of other brokers that currently host the partition and can supply missing data
+ * @param flush the topic's flush policy
+ * @param retention the topic's retention policy
+ * @param minInSync the number of in-sync voters, including the leader, below which the leader rejects writes
+ * @param dedup the topic's content deduplication limits, or empty if it is off
  */
 public record ReplicaSpec(
         ReplicaId id,

@@ -18,11 +18,12 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps one replica running: the entity that sharding knows. A replica that has to begin anew – it has set its damaged log
- * aside, or there is room on its disk again – ends, and is started again here with nothing left of its former life, as if the
- * broker had been restarted. One that has failed for good stays, and tells why.
+ * The sharded entity that supervises one replica. When the replica has quarantined a corrupted log, or its disk has
+ * free space again, the supervisor replaces it with a fresh instance, as a broker restart would. A replica that has
+ * failed permanently keeps running to report its error.
  *
- * <p>Only what is addressed by {@link ReplicaId} comes this way; who knows the replica itself talks to it.
+ * <p>Only messages addressed by {@link ReplicaId} pass through the supervisor. Callers that have the replica's ActorRef
+ * use it directly.
  */
 public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
     private static final Duration REOPEN_AFTER_MIN = Duration.ofSeconds(1);
@@ -39,19 +40,19 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
     private PartitionControl.@Nullable Reassign relocate;
 
     /**
-     * What a replica is told about the life that begins.
+     * The parameters of one replica instance.
      *
-     * @param reopenAfter if it should find no room on its disk, it is to wait at least so long before it begins anew; longer
-     *     each time if that did not help
-     * @param supervisor hears of it when the replica has let go of its files, so that another can take its place. The replica
-     *     answers what comes meanwhile, until it gets {@link ReplicaMessage.End}
+     * @param reopenAfter the minimum delay before a restart if the disk is full; it grows with each unsuccessful
+     *     restart
+     * @param supervisor notified when the replica has closed its files and can be replaced. The replica keeps
+     *     responding to requests until it receives {@link ReplicaMessage.End}.
      */
     public record Life(Duration reopenAfter, ActorRef<BeginAnew> supervisor) {}
 
-    /** From a replica that has let go of its files. */
+    /** Sent by a replica that has closed its files and needs to be replaced. */
     public record BeginAnew(ActorRef<ReplicaMessage> replica) implements ReplicaMessage {}
 
-    /** Deletes the files of a replica that has ended, which may have failed before it could do that itself. Blocks. */
+    /** Deletes the files of a stopped replica, which may have failed before deleting them itself. Blocks. */
     @FunctionalInterface
     public interface Deletion {
         void run() throws IOException;
@@ -61,7 +62,11 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
         INSTANCE
     }
 
-    /** @param replicas makes the replica, which may also just end to begin anew */
+    /**
+     * Creates the supervisor's behavior.
+     *
+     * @param replicas creates a replica instance; an instance can also trigger a restart by stopping
+     */
     public static Behavior<ReplicaMessage> create(
             LongSupplier monotonicMillis, Deletion deletion, Function<Life, Behavior<ReplicaMessage>> replicas) {
         return Behaviors.setup(actor -> new ReplicaSupervisor(actor, monotonicMillis, deletion, replicas));
@@ -111,7 +116,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
         return this;
     }
 
-    /** A replica that is started again must know as well. */
+    /** Remembers the reassignment, so that a restarted replica receives it too. */
     private Behavior<ReplicaMessage> onRelocate(PartitionControl.Reassign message) {
         relocate = message;
         return onMessage(message);
@@ -122,7 +127,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
         return onMessage(ReplicaMessage.Delete.INSTANCE);
     }
 
-    /** What has been sent on to the old one is answered by it. */
+    /** Replaces the replica. The old instance still responds to the messages already forwarded to it. */
     private Behavior<ReplicaMessage> onBeginAnew(BeginAnew anew) {
         if (!deleting && anew.replica().equals(replica)) {
             startAgain();
@@ -140,7 +145,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
         return this;
     }
 
-    /** In a child: so this replica has not ended before, whoever stops it. */
+    /** Deletes the files in a child actor, so that the supervisor cannot terminate before the deletion is done. */
     private void deleteFiles() {
         ActorRef<ReplicaMessage> self = getContext().getSelf();
         getContext()
@@ -150,7 +155,7 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
                                 deletion.run();
                             } catch (IOException | RuntimeException e) {
                                 child.getLog()
-                                        .warn("Cannot delete a replica's files: the next start of this broker will", e);
+                                        .warn("Cannot delete a replica's files; they will be deleted when the broker restarts", e);
                             } finally {
                                 self.tell(Deleted.INSTANCE);
                             }
@@ -166,9 +171,12 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
         replica = start();
     }
 
-    /** A mistake of ours: sharding would start it again with the next message, to make the same mistake. */
+    /**
+     * Handles a bug in the replica. The supervisor stops rather than restarting it into the same failure; sharding
+     * starts it again on the next message.
+     */
     private Behavior<ReplicaMessage> onFailed(ChildFailed failed) {
-        getContext().getLog().error("A replica has ended with an error that it did not expect", failed.getCause());
+        getContext().getLog().error("Replica stopped with an unexpected error", failed.getCause());
         if (deleting) {
             return replica.equals(failed.getRef().<ReplicaMessage>unsafeUpcast()) ? onEnded() : this;
         }

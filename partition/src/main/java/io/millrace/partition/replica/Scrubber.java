@@ -17,15 +17,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads all logs of a broker, slowly, one after the other, round after round, so that what a disk has lost is known while
- * other replicas still have it. Blocks: to be run on {@link ReplicaContext#LOG_DISPATCHER}.
+ * A background scrubber that repeatedly reads all logs of a broker at a limited rate, so that corruption is found while
+ * other replicas still have the data. It blocks and must run on {@link ReplicaContext#LOG_DISPATCHER}.
  *
- * <p>It reads as everybody does, through the operating system's cache: damage below it shows when the page is read from the
- * disk again. After the first damage in a log it goes on with the next one; that replica must be rebuilt in any case.
+ * <p>Reads go through the page cache, so corruption on disk is found only once a page is reloaded. After the first
+ * error in a log, the scrubber moves to the next log, because that replica must be rebuilt anyway.
  */
 public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
     private static final int PIECE_BYTES = 256 * 1024;
-    /** What looking at a log costs at least, so that thousands of small ones take their time as well. */
+    /** The minimum cost charged per read, so that thousands of small logs are also rate-limited. */
     private static final int PIECE_BYTES_MIN = 4 * 1024;
 
     public sealed interface Command {}
@@ -39,15 +39,17 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
     private final long bytesPerSecond;
     private final Duration rest;
 
-    /** The log that is being read, or was read last; names are never empty. */
+    /** The replica being read or last read. The empty string sorts before every name. */
     private String replica = "";
 
     private Optional<OpenLog> open = Optional.empty();
     private long nextIndex;
 
     /**
-     * @param bytesPerSecond more than 0
-     * @param rest before each round
+     * Creates the scrubber's behavior.
+     *
+     * @param bytesPerSecond the read rate; must be positive
+     * @param interval the pause before each pass
      */
     public static Behavior<Command> create(OpenLogs logs, long bytesPerSecond, Duration rest) {
         return Behaviors.setup(
@@ -89,13 +91,13 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
         return this;
     }
 
-    /** Returns how many bytes; at the end, or at damage, the log is done with. */
+    /** Reads the next chunk and returns its size. Finishes the log at its end or on an error. */
     private long readPiece(OpenLog from) {
         try {
             List<Entry> entries = from.log().read(nextIndex, Long.MAX_VALUE, PIECE_BYTES);
             if (entries.isEmpty()) {
                 open = Optional.empty();
-                from.log().closeReadFiles(); // perhaps nobody else has read of it for a long time
+                from.log().closeReadFiles(); // the log may otherwise be idle
                 return 0;
             }
             nextIndex += entries.size();
@@ -103,12 +105,12 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
                     .mapToLong(entry -> entry.payload().sizeBytes())
                     .sum();
         } catch (EntriesUnavailableException e) {
-            open = Optional.empty(); // closed, trimmed or cut meanwhile: the next round sees what is there then
+            open = Optional.empty(); // closed or truncated in the meantime; the next pass reads its new state
         } catch (FileSystemException e) {
             open = Optional.empty();
             if (e instanceof NoSuchFileException) {
-                from.damaged().accept("a file of the log is gone: " + e.getMessage());
-            } // else it cannot be opened now, as with too many open files: that says nothing of its bytes
+                from.damaged().accept("a log file is missing: " + e.getMessage());
+            } // Other errors, such as too many open files, do not indicate corruption.
         } catch (IOException | RuntimeException e) {
             open = Optional.empty();
             from.damaged().accept(String.valueOf(e.getMessage()));

@@ -6,19 +6,23 @@ import io.millrace.partition.replica.PartitionCommand.GetStatus;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Those who ask how a replica stands while its Raft member is asked, once for all of them. */
+/** Coalesces concurrent status requests to a replica into a single request to its Raft actor. */
 public final class StatusRequests {
     private final ActorRef<RaftCommand> raft;
     private final ActorRef<RaftStatus> answered;
     private final List<GetStatus> waiting = new ArrayList<>();
 
-    /** @param answered hears how the Raft member stands; then {@link #answer} is to be called */
+    /**
+     * Creates an empty set of pending requests.
+     *
+     * @param statusReceiver receives the Raft status and must then call {@link #answer}
+     */
     public StatusRequests(ActorRef<RaftCommand> raft, ActorRef<RaftStatus> answered) {
         this.raft = raft;
         this.answered = answered;
     }
 
-    /** Answered later. */
+    /** Adds a request, to be completed later. */
     public void add(GetStatus request) {
         if (waiting.isEmpty()) {
             raft.tell(new RaftCommand.GetStatus(answered));
@@ -26,7 +30,7 @@ public final class StatusRequests {
         waiting.add(request);
     }
 
-    /** Answers all that wait. */
+    /** Responds to all pending requests. */
     public void answer(PartitionStatus status) {
         waiting.forEach(request -> answer(request, status));
         waiting.clear();

@@ -13,21 +13,22 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@link HardState} as it lies in the journal: both the event (it became this) and the state.
+ * The journaled form of {@link HardState}. It serves as both the event and the state, because each event replaces the
+ * whole state.
  *
- * @param vote a broker id; null for none
- * @param incarnation 0 in journals that were written before there was any
- * @param configurations null in such journals
+ * @param vote a broker id, or null if no vote was cast
+ * @param incarnation 0 in journals written before this field existed
+ * @param configurations null in journals written before this field existed
  */
 @SerialName("raft.hard-state")
 record TermAndVote(
         long term, @Nullable Integer vote, long incarnation, boolean recovering, @Nullable List<Noted> configurations)
         implements ControlMessage {
 
-    /** A configuration, and its entry's position. */
+    /** A configuration and the position of its log entry. */
     record Noted(long index, long term, List<NotedMember> members) {}
 
-    /** @param standing the name of a {@link Standing} */
+    /** @param standing the name of a {@link Standing} constant */
     record NotedMember(int broker, String standing, long incarnation) {}
 
     static TermAndVote of(HardState state) {

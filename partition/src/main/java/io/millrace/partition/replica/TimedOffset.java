@@ -9,10 +9,10 @@ import io.millrace.protocol.record.RecordBatches;
 import io.millrace.protocol.record.RecordCursor;
 import java.util.Optional;
 
-/** Where a record is, and its timestamp in milliseconds. */
+/** The offset of a record and its timestamp in milliseconds. */
 public record TimedOffset(long offset, long timestampMillis) {
 
-    /** The first record of an entry that has this timestamp or a later one. Decodes one batch at most. */
+    /** Returns the first record in an entry with this timestamp or a later one. Decodes at most one batch. */
     static Optional<TimedOffset> firstIn(Entry entry, long timestampMillis) {
         if (entry.type() != EntryType.DATA) {
             return Optional.empty();

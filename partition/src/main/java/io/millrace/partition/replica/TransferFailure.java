@@ -1,25 +1,25 @@
 package io.millrace.partition.replica;
 
-/** Why a leader goes on although it was asked to hand over. The names are on the wire. */
+/** The reason why a leadership transfer failed. The constant names are part of the wire format. */
 public enum TransferFailure {
-    /** The broker named holds no replica that may vote. */
-    NOT_A_VOTER("it holds no voting replica"),
-    /** The broker named leads already. */
-    LEADS_ALREADY("it leads already"),
-    /** The broker named cannot be reached, or its replica does not answer. */
+    /** The target has no voting replica. */
+    NOT_A_VOTER("it has no voting replica"),
+    /** The target is already the leader. */
+    ALREADY_LEADER("it is already the leader"),
+    /** The target is unreachable, or its replica does not respond. */
     UNREACHABLE("it cannot be reached"),
-    /** The broker named lacks committed records: they would have to be waited for, and nothing be written meanwhile. */
+    /** The target lacks committed records. Writes would be blocked while it catches up. */
     BEHIND("it has not caught up"),
-    /** Leadership is being handed over already. */
-    BUSY("leadership is being handed over already"),
-    /** It was told to take over, and has not done so within an election timeout. */
-    NOT_TAKEN("it did not take over in time"),
-    /** No broker was named, and there is none that could take over. */
-    NOBODY("no other replica could take over"),
-    /** Said by who looks for the leader: no replica leads. */
-    NO_LEADER("the partition has no leader now"),
-    /** Said by who looks for the leader: perhaps it has handed over. */
-    NO_ANSWER("the leader has not answered in time");
+    /** Another transfer is in progress. */
+    BUSY("a leadership transfer is already in progress"),
+    /** The target did not take over within an election timeout. */
+    TRANSFER_TIMED_OUT("it did not take over in time"),
+    /** No target was given, and no replica is eligible. */
+    NO_ELIGIBLE_REPLICA("no other replica could take over"),
+    /** Reported by the requesting broker: the partition has no leader. */
+    NO_LEADER("the partition currently has no leader"),
+    /** Reported by the requesting broker: the request timed out, and the transfer may or may not have happened. */
+    NO_RESPONSE("the leader did not respond in time");
 
     private final String text;
 
@@ -27,7 +27,7 @@ public enum TransferFailure {
         this.text = text;
     }
 
-    /** In words, to be put after the name of the broker. */
+    /** Returns a description, phrased to follow the name of the target broker. */
     public String text() {
         return text;
     }

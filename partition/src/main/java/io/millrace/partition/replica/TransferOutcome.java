@@ -2,12 +2,12 @@ package io.millrace.partition.replica;
 
 import io.millrace.partition.raft.TransferRefusal;
 
-/** What became of a {@link RaftCommand.TransferLeadership}. */
+/** The result of a {@link RaftCommand.TransferLeadership}. */
 public sealed interface TransferOutcome {
-    /** This member leads no more; most likely the other one does, or is about to. */
+    /** This member is no longer the leader. The target is most likely the new leader, or about to be. */
     record HandedOver() implements TransferOutcome {}
 
-    /** The other did not take over within an election timeout; this member goes on. */
+    /** The target did not take over within an election timeout. This member remains the leader. */
     record TimedOut() implements TransferOutcome {}
 
     record Refused(TransferRefusal reason) implements TransferOutcome {}

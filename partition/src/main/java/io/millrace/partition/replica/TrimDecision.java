@@ -5,13 +5,13 @@ import io.millrace.partition.raft.Payload;
 import java.nio.ByteBuffer;
 
 /**
- * That the entries up to one are not kept any longer: what an entry of type {@link EntryType#TRIM} says. The leader decides, by its
- * clock, and each replica lets go of the whole segments up to there.
+ * The payload of an {@link EntryType#TRIM} entry: a decision to truncate the log prefix up to an index. The leader
+ * decides by its own clock, and each replica deletes the whole segments up to that index.
  *
  * <pre>
- *   version   int8    1
- *   index     int64   of the last entry that may go
- *   decided   int64   milliseconds since 1970, as the leader knew it; 0 if no other clock confirmed its own
+ * version   int8    1
+ * index     int64   the last entry that may be deleted
+ * decided   int64   the leader's time in epoch milliseconds; 0 if no other clock confirmed it
  * </pre>
  */
 record TrimDecision(long index, long decidedMillis) {
@@ -26,11 +26,11 @@ record TrimDecision(long index, long decidedMillis) {
                 .array());
     }
 
-    /** @throws IllegalArgumentException if it is of a later version, or no such decision */
+    /** @throws IllegalArgumentException if the payload is malformed or has a newer version */
     static TrimDecision decode(Payload payload) {
         ByteBuffer bytes = ByteBuffer.wrap(payload.array(), payload.arrayOffset(), payload.sizeBytes());
         if (bytes.remaining() != SIZE || bytes.get() != VERSION) {
-            throw new IllegalArgumentException("no decision to trim that this version knows");
+            throw new IllegalArgumentException("Malformed or unsupported prefix truncation entry");
         }
         return new TrimDecision(bytes.getLong(), bytes.getLong());
     }

@@ -6,12 +6,15 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 
-/** The decisions to trim the log that are in it, and not committed. */
+/** The prefix truncation decisions that are in the log but not yet committed. */
 final class Trims {
-    /** By the entry that says it. Those that were there before a start are found late. */
+    /** Keyed by the index of the decision's entry. Decisions from before a restart are added late, during replay. */
     private final TreeMap<Long, TrimDecision> uncommitted = new TreeMap<>();
 
-    /** One decision at a time: if one is cut off, another is made later. */
+    /**
+     * Returns whether no decision is pending. The leader makes one at a time, and makes a new one if the previous entry
+     * is overwritten.
+     */
     boolean isEmpty() {
         return uncommitted.isEmpty();
     }
@@ -26,12 +29,15 @@ final class Trims {
         uncommitted.tailMap(fromIndex, true).clear();
     }
 
-    /** The log is another. */
+    /** Discards all decisions because the log was replaced. */
     void clear() {
         uncommitted.clear();
     }
 
-    /** Up to which entry the log may be trimmed now that these are committed; empty if they say nothing of it. */
+    /**
+     * Removes the decisions committed up to this index and returns the highest index they allow deleting, or empty if
+     * there were none.
+     */
     OptionalLong committed(long index) {
         Map<Long, TrimDecision> committed = uncommitted.headMap(index, true);
         OptionalLong last =

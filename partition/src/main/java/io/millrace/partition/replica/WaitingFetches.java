@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 
-/** Fetches that wait for more records (long polls), each with a timer; no thread waits. */
+/** Long-polling fetches that wait for more records. Each has a timer; no thread blocks. */
 final class WaitingFetches {
     record Key(long requestId, ActorRef<PartitionReply> replyTo) {}
 
@@ -48,9 +48,9 @@ final class WaitingFetches {
     }
 
     /**
-     * Whether there was room.
+     * Delays a fetch, or returns false if the limit is reached.
      *
-     * @param missingBytes with less than this there is no need to look at it again
+     * @param missingBytes the bytes that must be committed before the fetch is checked again
      */
     boolean add(Fetch fetch, long missingBytes) {
         if (waiting.size() >= max) {
@@ -62,12 +62,12 @@ final class WaitingFetches {
         return true;
     }
 
-    /** One whose time is over: it waits no longer, whatever it gets. */
+    /** Removes an expired fetch and returns it with a wait time of zero. */
     Optional<Fetch> take(Key key) {
         return Optional.ofNullable(waiting.remove(key)).map(found -> withWait(found.fetch, 0));
     }
 
-    /** Nobody waits for this one any more. */
+    /** Removes a cancelled fetch. */
     void abandon(long requestId, ActorRef<PartitionReply> replyTo) {
         Key key = new Key(requestId, replyTo);
         if (waiting.remove(key) != null) {
@@ -75,17 +75,20 @@ final class WaitingFetches {
         }
     }
 
-    /** Whether any would not be content with whatever comes next. */
+    /** Returns whether any fetch needs more than just the next record. */
     boolean isAnyWaitingForMuch() {
         return waiting.values().stream().anyMatch(one -> one.missingBytes > 1);
     }
 
-    /** All of them, as {@link #takeSatisfied}. */
+    /** Removes all fetches, like {@link #takeSatisfied}. */
     void takeAll(Consumer<Fetch> each) {
         takeSatisfied(Long.MAX_VALUE, each);
     }
 
-    /** Those that lack nothing now that there are so many bytes more, each with the rest of its time. They may be added again meanwhile. */
+    /**
+     * Removes the fetches that the newly committed bytes satisfy, and passes each on with its remaining wait time. The
+     * callback may add them again.
+     */
     void takeSatisfied(long moreBytes, Consumer<Fetch> each) {
         if (waiting.isEmpty()) {
             return;

@@ -15,42 +15,47 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
-/** What a replica does for those who write: it proposes what they send while it leads, and tells them what has become of it. */
+/**
+ * Handles a replica's produce requests. It proposes them while the replica is the leader, and replies with their
+ * outcome.
+ */
 final class Writes {
-    /** So long, and up to twice as long, a batch waits for one before it that it has overtaken on the way. */
+    /** An out-of-order batch waits between one and two of these intervals for its predecessor. */
     private static final Duration EARLY_ROUND = Duration.ofMillis(50);
 
-    /** Of a decision of this replica, which nobody waits for. */
+    /** The proposal id for internal entries that no request waits for. */
     static final long NO_PROPOSAL = -1;
 
-    /** The replica that is written to, as it stands at the time of each call. */
+    /** A live view of the replica. */
     interface Replica {
-        /** Why it has ended; null while it has not. */
+        /** Returns why the replica has stopped, or null while it is running. */
         @Nullable String problem();
 
-        /** Whether that is a lack of room, and nothing else. */
+        /** Returns whether a full disk is the only reason it stopped. */
         boolean isOutOfSpace();
 
-        /** Whether it leads, and knows what is committed. */
+        /** Returns whether the replica is the leader and knows the current commit index. */
         boolean isServing();
 
-        /** Whether its log has more to write than it should; then {@link #propose} is called when it has caught up. */
+        /**
+         * Returns whether the log has too much unflushed data. If so, {@link #propose} is called once it has caught up.
+         */
         boolean isLogBehind();
 
         OptionalInt leader();
 
         long term();
 
-        /** So many voters must have what was committed a second ago. */
+        /** Returns the number of in-sync voters required to accept writes. */
         int minInSync();
     }
 
-    /** What the replica's actor hears from here, and gives back to {@link #onEarlyRoundOver}. */
+    /** A timer message for which the replica's actor must call {@link #onEarlyRoundOver}. */
     enum EarlyRoundOver implements ReplicaMessage {
         INSTANCE
     }
 
-    /** The same, for {@link #propose()}. */
+    /** A timer message for which the replica's actor must call {@link #propose()}. */
     enum LingerOver implements ReplicaMessage {
         INSTANCE
     }
@@ -67,9 +72,9 @@ final class Writes {
     private final BySequence sequencing = new BySequence();
 
     private long nextOffset;
-    /** Voters that have what was committed a second ago, this one among them, if it leads. */
+    /** The number of in-sync voters, including this one. Valid only on the leader. */
     private int inSync;
-    /** As it was told. */
+    /** The last value reported to the metrics. */
     private long queuedBytes;
 
     Writes(
@@ -92,7 +97,7 @@ final class Writes {
         this.proposals = new Proposals(settings, System::nanoTime, metrics::committed);
     }
 
-    // -------------------------------------------------------------------------------------------------------- requests
+    // Requests
 
     void write(Produce produce) {
         String problem = replica.problem();
@@ -125,7 +130,7 @@ final class Writes {
         }
     }
 
-    /** Proposes what waits, as far as that is possible now. */
+    /** Proposes as many queued requests as the limits allow. */
     void propose() {
         while (replica.isServing() && !replica.isLogBehind() && !lingers()) {
             ProposalCounters before = proposals.counters();
@@ -145,7 +150,7 @@ final class Writes {
         }
     }
 
-    /** If so, {@link LingerOver} comes in time. */
+    /** Returns whether to wait for more requests. If so, a {@link LingerOver} message is scheduled. */
     private boolean lingers() {
         long leftNanos = proposals.lingerNanos();
         if (leftNanos > 0 && !timers.isTimerActive(LingerOver.INSTANCE)) {
@@ -154,7 +159,7 @@ final class Writes {
         return leftNanos > 0;
     }
 
-    /** The digest goes before the records, which must not be in the log without it. */
+    /** Proposes the digest before the records, which must never be in the log without it. */
     private void propose(Proposal proposal) {
         long term = replica.term();
         boolean hasRecords = proposal.payload().sizeBytes() > 0;
@@ -204,14 +209,14 @@ final class Writes {
         }
     }
 
-    // -------------------------------------------------------------------------------- what becomes of the replica
+    // Replica events
 
-    /** @param nextOffset of the next record, now that it leads */
+    /** @param nextOffset the offset for the new leader's first record */
     void serves(long nextOffset) {
         this.nextOffset = nextOffset;
     }
 
-    /** The role is another, or the same in another term. What was appended may yet be committed, or not. */
+    /** Fails all requests after a change of role or term. The outcome of appended proposals is unknown. */
     void roleChanged() {
         admission.lostLeadership();
         proposals.abandonAppended(Writes::answerUnknown);
@@ -230,19 +235,19 @@ final class Writes {
         proposals.committed(index, Writes::answerProduced);
     }
 
-    /** @param voters that have what was committed a second ago, this replica among them */
+    /** @param voters the number of in-sync voters, including this replica */
     void membersInSync(int voters) {
         inSync = voters;
     }
 
-    /** The replica has ended: nobody waits any longer. */
+    /** Fails all requests because the replica has stopped. */
     void ended(String why) {
         proposals.abandonAll(Writes::answerUnknown, produce -> produce.replyTo()
                 .tell(new PartitionReply.ReplicaFailed(produce.requestId(), why)));
         tellQueued();
     }
 
-    /** To be called when anything may have left the queue. */
+    /** Updates the queued bytes metric. Must be called whenever requests may have left the queue. */
     void tellQueued() {
         long now = proposals.queuedBytes();
         if (now != queuedBytes) {
@@ -251,12 +256,12 @@ final class Writes {
         }
     }
 
-    /** Of all proposals that were made. */
+    /** Returns the totals over all proposals made so far. */
     ProposalCounters counters() {
         return proposals.counters();
     }
 
-    // --------------------------------------------------------------------------------------------------------- answers
+    // Responses
 
     private static void answerProduced(Placed placed) {
         Produce request = placed.request();

@@ -2,21 +2,24 @@ package io.millrace.partition.state;
 
 import java.util.Arrays;
 
-/** The inverse of {@link ByteWriter}, for bytes that may be anything; throws IllegalArgumentException where they make no sense. */
+/**
+ * A reader for data written by {@link ByteWriter}. It accepts untrusted input and throws IllegalArgumentException if it
+ * is malformed.
+ */
 final class ByteReader {
     private final String what;
     private final byte[] bytes;
     private int at;
 
-    /** @param what the bytes should be, for messages */
+    /** @param typeName the name of the expected structure, for error messages */
     ByteReader(String what, byte[] bytes) {
         this.what = what;
         this.bytes = bytes;
     }
 
-    /** Shorter numbers than 8 bytes come without a sign. */
+    /** Reads a big-endian number. Numbers shorter than 8 bytes are unsigned. */
     long get(int size) {
-        require(bytes.length - at >= size, "it ends after " + bytes.length + " bytes");
+        require(bytes.length - at >= size, "unexpected end of data after " + bytes.length + " bytes");
         long value = 0;
         for (int i = 0; i < size; i++) {
             value = (value << 8) | (bytes[at++] & 0xff);
@@ -24,28 +27,30 @@ final class ByteReader {
         return value;
     }
 
-    /** A number of things that follow, 4 bytes; what follows has room for so many of this size. */
+    /**
+     * Reads a 4-byte element count and checks that the remaining data can hold that many elements of the minimum size.
+     */
     long count(int sizeMin) {
         long count = get(4);
-        require(count <= (bytes.length - at) / sizeMin, count + " where there is no room for them");
+        require(count <= (bytes.length - at) / sizeMin, "element count " + count + " exceeds the remaining data");
         return count;
     }
 
     byte[] bytes(int size) {
-        require(size >= 0 && size <= bytes.length - at, size + " bytes where there are fewer");
+        require(size >= 0 && size <= bytes.length - at, "length " + size + " exceeds the remaining data");
         at += size;
         return Arrays.copyOfRange(bytes, at - size, at);
     }
 
-    /** @return which of them it is */
+    /** @return the version that was read */
     int requireVersion(int... known) {
         int version = (int) get(1);
-        require(Arrays.stream(known).anyMatch(one -> one == version), "version " + version + " is not known");
+        require(Arrays.stream(known).anyMatch(one -> one == version), "unknown version " + version);
         return version;
     }
 
     void requireEnd() {
-        require(at == bytes.length, (bytes.length - at) + " bytes too many");
+        require(at == bytes.length, (bytes.length - at) + " trailing bytes");
     }
 
     void require(boolean holds, String otherwise) {

@@ -1,6 +1,6 @@
 package io.millrace.partition.state;
 
-/** Writes numbers, big endian, into an array that is just large enough. */
+/** A writer of big-endian numbers into an array of known size. */
 final class ByteWriter {
     private final byte[] bytes;
     private int at;

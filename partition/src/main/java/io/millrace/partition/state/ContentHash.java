@@ -1,7 +1,7 @@
 package io.millrace.partition.state;
 
 /**
- * Stands for what a record says: its key and its value. 128 bits of a cryptographic hash, so that nobody meets, or makes, two different
- * contents with the same one.
+ * A hash of a record's key and value. It has 128 bits of a cryptographic hash, so that collisions can neither occur by
+ * accident nor be constructed.
  */
 public record ContentHash(long high, long low) {}

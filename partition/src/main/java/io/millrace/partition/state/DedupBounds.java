@@ -1,15 +1,15 @@
 package io.millrace.partition.state;
 
 /**
- * How far back records are compared by content: whichever is less.
+ * The size of the content deduplication window. The tighter of the two limits applies.
  *
- * @param millis by the clock of each time's leader
- * @param records of the partition
+ * @param millis the maximum age, measured by the clocks of the leaders that wrote the records
+ * @param records the maximum number of records per partition
  */
 public record DedupBounds(long millis, int records) {
     public DedupBounds {
         if (millis < 1 || records < 1) {
-            throw new IllegalArgumentException("a window of " + millis + " ms and " + records + " records");
+            throw new IllegalArgumentException("Deduplication window must be positive: " + millis + " ms, " + records + " records");
         }
     }
 

@@ -7,50 +7,50 @@ import java.util.Map;
 import java.util.OptionalLong;
 
 /**
- * The contents of a partition's latest records, so that a leader can tell a record that is there already.
+ * The content hashes of a partition's latest records, which let a leader detect duplicates.
  *
- * <p>As the {@link ProducerTable}, it follows the log and not the commit, and is a function of the log: what is cut off is taken
- * back, and what is too old goes when the records that make it so are committed. Time is that of the digests in the log; only when
- * a leader looks for a record, it compares with the time of its proposal.
+ * <p>Like the {@link ProducerTable}, it is a deterministic function of the log and is updated on append, not on commit.
+ * Truncated entries are rolled back. Old records are evicted when the entries that expire them are committed. Time
+ * comes from the digests in the log; only a leader's lookup uses the time of its proposal.
  *
- * <p>A ring of hashes by offset – all records of such a partition are in it, without gaps, from the first on that somebody compared – and chains through the ring from buckets,
- * each from its latest record to its earliest:
+ * <p>The hashes are kept in a ring buffer indexed by offset. It holds every record from the first hashed one on,
+ * without gaps. Hash buckets chain through the ring from the newest record to the oldest:
  *
  * <pre>
- *   buckets   ┌──────────────────────┐         slot of an offset: its low bits
- *             ▼                      │
- *   ring   [ a ] [ b ] [ c ] [ a ] [ d ]       32 bytes a record, and as much room again at most
- *            ▲___________________older
+ * buckets   ┌──────────────────────┐         the slot of an offset is its low bits
+ *           │                      ▼
+ * ring   [ a ] [ b ] [ c ] [ a ] [ d ]       32 bytes per record, at most doubled by spare capacity
+ *          ▲_________________│ older
  * </pre>
  */
 final class DedupWindow {
-    /** In no chain, so that it is never found. */
+    /** A placeholder that is in no chain and so never matches. */
     private static final ContentHash UNKNOWN = new ContentHash(-1, -1);
 
     private static final int CAPACITY_MIN = 16;
-    /** Of the slots' numbers, which begin with 1. */
+    /** The null link. Links are slot numbers plus one. */
     private static final int NONE = 0;
 
     static final int RECORD_BYTES = 3 * 8;
 
-    /** After entry {@code index}, the next record has offset {@code end}, and it was this late. */
+    /** The next offset and the time after the entry at {@code index}. */
     private record Mark(long index, long end, long millis) {}
 
     private final DedupBounds bounds;
     private long[] high;
     private long[] low;
     private long[] millis;
-    /** The slot of an earlier record in the same bucket. */
+    /** The link to the next older record in the same bucket. */
     private int[] older;
-    /** The slot of the latest record in each. */
+    /** The link to the newest record in each bucket. */
     private int[] buckets;
 
     private long first;
     private long end;
     private long committedEnd;
-    /** Of the entries that are not committed. */
+    /** One mark per uncommitted entry. */
     private final ArrayDeque<Mark> uncommitted = new ArrayDeque<>();
-    /** Records that a leader has proposed and that the log does not have yet, by content. */
+    /** The offsets of records that the leader has proposed but that are not in the log yet. */
     private final Map<ContentHash, Long> proposed = new HashMap<>();
 
     DedupWindow(DedupBounds bounds) {
@@ -63,10 +63,10 @@ final class DedupWindow {
     }
 
     /**
-     * Where a record of this content is, if it counts as there.
+     * Returns the offset of an identical record within the window.
      *
-     * @param nextOffset the one that the record in question would get
-     * @param nowMillis when it is proposed
+     * @param nextOffset the offset that the new record would get
+     * @param nowMillis the time of the proposal
      */
     OptionalLong find(ContentHash hash, long nextOffset, long nowMillis) {
         OptionalLong found = latest(hash);
@@ -74,13 +74,13 @@ final class DedupWindow {
             return OptionalLong.empty();
         }
         boolean isProposed = found.getAsLong() >= end;
-        // Nor is what was written a day from now one of this minute: some clock was wrong then.
+        // A record stamped far in the future is also outside the window, because the clock was wrong then.
         return isProposed || Math.abs(nowMillis - millis[slot(found.getAsLong())]) <= bounds.millis()
                 ? found
                 : OptionalLong.empty();
     }
 
-    /** Where the latest record of this content is, as far as anything is known of it. */
+    /** Returns the offset of the newest known record with this hash, ignoring the window limits. */
     OptionalLong latest(ContentHash hash) {
         Long ahead = proposed.get(hash);
         if (ahead != null) {
@@ -94,7 +94,7 @@ final class DedupWindow {
         return OptionalLong.empty();
     }
 
-    /** A record of this content gets this offset, if its proposal arrives in the log. */
+    /** Records a proposed record and the offset it gets if it reaches the log. */
     void propose(ContentHash hash, long offset) {
         proposed.put(hash, offset);
     }
@@ -103,7 +103,7 @@ final class DedupWindow {
         proposed.clear();
     }
 
-    /** The log has these records, or none and only the time, in an entry that may yet be cut off. */
+    /** Applies an uncommitted entry. An entry without hashes only advances the time. */
     void appended(long index, long atMillis, long baseOffset, List<ContentHash> hashes) {
         if (!hashes.isEmpty() && first == end) {
             first = baseOffset;
@@ -120,7 +120,7 @@ final class DedupWindow {
         uncommitted.add(new Mark(index, end, atMillis));
     }
 
-    /** The log has these records, and nobody has noted what is in them. They count, and are never found. */
+    /** Applies an entry whose records have no hashes. They count toward the window size but never match. */
     void appendedUnknown(long index, long baseOffset, int count) {
         long atMillis = 0;
         if (first == end) {
@@ -128,7 +128,7 @@ final class DedupWindow {
             end = first;
         } else {
             requireEnd(baseOffset);
-            atMillis = millis[slot(end - 1)]; // of their own time nothing is known either
+            atMillis = millis[slot(end - 1)]; // their time is unknown too, so reuse the previous one
             for (int i = 0; i < count; i++) {
                 add(UNKNOWN, atMillis);
             }
@@ -139,7 +139,7 @@ final class DedupWindow {
     private void requireEnd(long baseOffset) {
         if (baseOffset != end) {
             throw new IllegalStateException(
-                    "broken invariant: records from offset " + baseOffset + " on after those up to " + end);
+                    "broken invariant: records start at offset " + baseOffset + ", expected " + end);
         }
     }
 
@@ -172,7 +172,7 @@ final class DedupWindow {
         return (int) (end - first);
     }
 
-    /** The same as of the last committed entry. */
+    /** Returns a copy as of the last committed entry. */
     DedupWindow committedCopy() {
         DedupWindow copy = new DedupWindow(bounds);
         copy.high = high.clone();
@@ -193,7 +193,7 @@ final class DedupWindow {
 
     void writeTo(ByteWriter to) {
         bounds.writeTo(to);
-        to.put(size() == 0 ? 0 : first, 8); // of an empty one, it depends on what was cut off
+        to.put(size() == 0 ? 0 : first, 8); // normalized, because an empty window's start depends on past truncations
         to.put(size(), 4);
         for (long offset = first; offset < end; offset++) {
             to.put(high[slot(offset)], 8);
@@ -202,7 +202,7 @@ final class DedupWindow {
         }
     }
 
-    /** What follows the bounds. */
+    /** Reads the window data that follows the bounds. */
     static DedupWindow readFrom(ByteReader from, DedupBounds bounds) {
         DedupWindow window = new DedupWindow(bounds);
         window.first = from.get(8);
@@ -214,7 +214,7 @@ final class DedupWindow {
         return window;
     }
 
-    // ------------------------------------------------------------------------------------------------------- the ring
+    // Ring buffer
 
     private void add(ContentHash hash, long atMillis) {
         if (size() == high.length) {
@@ -240,7 +240,7 @@ final class DedupWindow {
         buckets[bucket] = slot + 1;
     }
 
-    /** The latest of all is the latest of its bucket. */
+    /** Removes the newest record, which is always the head of its chain. */
     private void removeLatest() {
         int slot = slot(--end);
         if (isUnknown(slot)) {
@@ -249,7 +249,7 @@ final class DedupWindow {
         buckets[bucket(new ContentHash(high[slot], low[slot]))] = older[slot];
     }
 
-    /** The earliest of all is the end of its chain. */
+    /** Removes the oldest record, which is always the tail of its chain. */
     private void removeEarliest() {
         int slot = slot(first++);
         if (isUnknown(slot)) {
@@ -292,7 +292,7 @@ final class DedupWindow {
         return (int) (offset & (high.length - 1));
     }
 
-    /** Of a slot that is in use. */
+    /** Returns the offset stored in an occupied slot. */
     private long offsetAt(int slot) {
         return first + (slot - first & (high.length - 1));
     }

@@ -4,33 +4,32 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a leader notes of a proposal in a partition that compares records by content; the log has it before the records.
+ * A log entry that describes a proposal in a partition with content deduplication. It precedes the records in the log:
  *
  * <pre>
- *   DIGEST: time, hashes of a, b, c; batches of producers │ DATA: a, b, c │ DIGEST: time, no hashes; batches of producers │ …
+ * DIGEST: time, hashes of a, b, c; producer batches │ DATA: a, b, c │ DIGEST: time, no hashes; producer batches │ …
  * </pre>
+ * A digest with hashes describes the next records in the log and has no effect without them. A digest without hashes
+ * means that the producers sent only duplicates.
  *
- * One with hashes is about the next records of the log, and without these it means nothing. One without hashes says that producers
- * have sent nothing but what was there already.
- *
- * <p>As bytes, big endian, since the log holds it:
+ * <p>The on-disk format is big endian:
  *
  * <pre>
- *  version, 1 byte: 1 │ milliseconds, 8 │ base offset, 8 │ hashes, 4 │ each: high, 8 │ low, 8
- *  batches, 4 │ each: producer, 8 │ epoch, 2 │ base sequence, 4 │ records, 4 │ base offset, 8 │ left out, 4
+ * version, 1 byte: 1 │ milliseconds, 8 │ base offset, 8 │ hashes, 4 │ each: high, 8 │ low, 8
+ * batches, 4 │ each: producer, 8 │ epoch, 2 │ base sequence, 4 │ records, 4 │ base offset, 8 │ duplicates, 4
  * </pre>
  *
- * @param millis when it was proposed, since 1970, by the leader's clock
- * @param baseOffset of the first of the records
- * @param hashes of the records, in order
- * @param batches all of idempotent producers in the proposal, in order
+ * @param millis the time of the proposal in epoch milliseconds, by the leader's clock
+ * @param baseOffset the offset of the first record
+ * @param hashes the hashes of the records, in order
+ * @param batches all batches of idempotent producers in the proposal, in order
  */
 public record Digest(long millis, long baseOffset, List<ContentHash> hashes, List<Numbered> batches) {
     /**
-     * A batch as its producer has sent it.
+     * A batch as its idempotent producer sent it.
      *
-     * @param baseOffset of the first of its records that is written, or would be
-     * @param leftOut of its records, so many are not written
+     * @param baseOffset the offset of its first written record, or the next offset if none is written
+     * @param duplicateCount the number of its records that were dropped as duplicates
      */
     public record Numbered(ProducerBatch batch, long baseOffset, int leftOut) {}
 
@@ -67,7 +66,7 @@ public record Digest(long millis, long baseOffset, List<ContentHash> hashes, Lis
         return to.bytes();
     }
 
-    /** @throws IllegalArgumentException for anything that {@link #toBytes} did not make */
+    /** @throws IllegalArgumentException if the bytes were not produced by {@link #toBytes} */
     public static Digest fromBytes(byte[] bytes) {
         ByteReader from = new ByteReader("digest", bytes);
         from.requireVersion(VERSION);

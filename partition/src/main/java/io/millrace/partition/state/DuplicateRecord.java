@@ -1,9 +1,9 @@
 package io.millrace.partition.state;
 
 /**
- * A record that was not written, since one of the same content was there.
+ * A record that was not written because an identical one exists.
  *
- * @param place among the records of its request, from 0 on
- * @param offset of the one that was there
+ * @param recordIndex the zero-based index of the record in its request
+ * @param offset the offset of the existing record
  */
 public record DuplicateRecord(int place, long offset) {}

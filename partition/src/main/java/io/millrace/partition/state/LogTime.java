@@ -1,16 +1,16 @@
 package io.millrace.partition.state;
 
 /**
- * What time it is in a log: a leader's word, so that all replicas forget alike and no state machine needs a clock.
+ * A log entry with the leader's current time. It lets all replicas expire the same producers without reading a clock.
  *
- * <p>As bytes, big endian, since the log holds it:
+ * <p>The on-disk format is big endian:
  *
  * <pre>
- *  version, 1 byte: 1 │ milliseconds, 8 │ forget before, 8
+ * version, 1 byte: 1 │ milliseconds, 8 │ expire before, 8
  * </pre>
  *
- * @param millis since 1970, by the leader's clock
- * @param forgetBefore producers whose latest batch is older than this are forgotten
+ * @param millis the leader's time in epoch milliseconds
+ * @param expireBefore producers whose latest batch is older than this time are expired
  */
 public record LogTime(long millis, long forgetBefore) {
     private static final int VERSION = 1;
@@ -24,9 +24,9 @@ public record LogTime(long millis, long forgetBefore) {
         return to.bytes();
     }
 
-    /** @throws IllegalArgumentException for anything that {@link #toBytes} did not make */
+    /** @throws IllegalArgumentException if the bytes were not produced by {@link #toBytes} */
     public static LogTime fromBytes(byte[] bytes) {
-        ByteReader from = new ByteReader("time of a log", bytes);
+        ByteReader from = new ByteReader("valid log time entry", bytes);
         from.requireVersion(VERSION);
         LogTime time = new LogTime(from.get(8), from.get(8));
         from.requireEnd();

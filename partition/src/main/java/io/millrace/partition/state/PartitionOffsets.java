@@ -4,44 +4,45 @@ import java.util.ArrayDeque;
 import java.util.OptionalLong;
 
 /**
- * Where a partition's offsets stand, in terms of its log: which offset follows each entry that may still be cut off, and up
- * to where records are committed.
+ * The mapping from log indexes to record offsets: the next offset after each uncommitted entry, and the high watermark.
  *
- * <p>It remembers the entries from the last commit it resolved on. What lies before – after a restart the log is found with
- * an unknown part of it committed – it does not know, and says so: the caller then asks the log and tells
- * ({@link #base}).
+ * <p>It tracks entries from the last resolved commit on. After a restart, an unknown part of the log is committed and
+ * the offsets of earlier entries are unknown. Methods then report that, and the caller looks the offset up in the log
+ * and passes it to {@link #base}.
  */
 public final class PartitionOffsets {
-    /** After entry {@code index} comes offset {@code nextOffset}. */
+    /** The offset that follows the entry at {@code index}. */
     private record Mark(long index, long nextOffset) {}
 
-    /** Rising by index, without gaps but perhaps one after the first; the last stands for the end of the log. */
+    /** Ordered by index, with at most one gap, after the first mark. The last mark is the end of the log. */
     private final ArrayDeque<Mark> marks = new ArrayDeque<>();
 
     private long commitIndex;
     private long highWatermark;
 
     /**
-     * @param lastIndex the end of the log as it was found
-     * @param nextOffset that follows it
-     * @param startOffset of the log: so much was committed at least
+     * Creates the offsets for a log that was just opened.
+     *
+     * @param lastIndex the last index in the log
+     * @param nextOffset the offset after that entry
+     * @param startOffset the log start offset, which is a lower bound for the high watermark
      */
     public PartitionOffsets(long lastIndex, long nextOffset, long startOffset) {
         marks.add(new Mark(lastIndex, nextOffset));
         highWatermark = startOffset;
     }
 
-    /** The offset after the last record of the log, committed or not. */
+    /** Returns the offset after the last record in the log, committed or not. */
     public long logEndOffset() {
         return marks.getLast().nextOffset();
     }
 
-    /** The offset after the last record known to be committed. */
+    /** Returns the offset after the last record known to be committed. */
     public long highWatermark() {
         return highWatermark;
     }
 
-    /** The last entry whose commit was resolved; everything below the high watermark is at or before it. */
+    /** Returns the last resolved commit index. All records below the high watermark are at or before it. */
     public long commitIndex() {
         return commitIndex;
     }
@@ -56,15 +57,15 @@ public final class PartitionOffsets {
     }
 
     /**
-     * Forgets this entry and all after it.
+     * Removes this entry and all later ones.
      *
-     * @return whether the end of the log is known now; if not, {@link #base} must be told what follows entry
-     *     {@code fromIndex - 1}
+     * @return whether the log end offset is still known; if not, the caller must pass the offset after entry
+     *     {@code fromIndex - 1} to {@link #base}
      */
     public boolean truncated(long fromIndex) {
         if (fromIndex <= commitIndex) {
             throw new IllegalStateException(
-                    "broken invariant: cut at " + fromIndex + " although " + commitIndex + " is committed");
+                    "broken invariant: truncation at index " + fromIndex + " with commit index " + commitIndex);
         }
         while (!marks.isEmpty() && marks.getLast().index() >= fromIndex) {
             marks.removeLast();
@@ -73,10 +74,10 @@ public final class PartitionOffsets {
     }
 
     /**
-     * Everything up to this entry is committed.
+     * Advances the commit index.
      *
-     * @return the new high watermark; empty if it is not known what follows this entry: tell {@link #base}, then
-     *     again
+     * @return the new high watermark, or empty if the offset after this entry is unknown; the caller must then pass it
+     *     to {@link #base} and retry
      */
     public OptionalLong committed(long index) {
         while (marks.size() > 1 && second().index() <= index) {
@@ -93,14 +94,17 @@ public final class PartitionOffsets {
         return OptionalLong.of(highWatermark);
     }
 
-    /** The log says: after entry {@code index}, which {@link #committed} or {@link #truncated} asked for, comes this. */
+    /**
+     * Supplies the offset after the entry at {@code index}, which {@link #committed} or {@link #truncated} could not
+     * resolve.
+     */
     public void base(long index, long nextOffset) {
         Mark found = new Mark(index, nextOffset);
         if (marks.isEmpty() || index > marks.getLast().index()) {
             marks.addLast(found);
         } else {
             if (marks.getFirst().index() < index) {
-                marks.removeFirst(); // committed long ago: what lies between it and this entry was never known
+                marks.removeFirst(); // an older commit; the entries between it and this one were never tracked
             }
             marks.addFirst(found);
         }

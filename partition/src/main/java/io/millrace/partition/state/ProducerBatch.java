@@ -1,21 +1,20 @@
 package io.millrace.partition.state;
 
 /**
- * A batch of an idempotent producer, as its header names it.
+ * The header fields of an idempotent producer's batch.
  *
- * @param epoch tells apart the sequences that this producer has begun; the latest counts
- * @param baseSequence the number of its first record among all that the producer sent to this partition in this epoch, from 0
- *     on; after {@code 2^31 - 1} comes 0
+ * @param epoch the producer epoch; each new epoch restarts the sequence and fences older ones
+ * @param baseSequence the sequence number of the first record. It starts at 0 for each partition and epoch, and wraps
+ *     to 0 after {@code 2^31 - 1}.
  */
 public record ProducerBatch(long producerId, short epoch, int baseSequence, int recordCount) {
     public ProducerBatch {
         if (producerId < 0 || epoch < 0 || baseSequence < 0 || recordCount < 1) {
-            throw new IllegalArgumentException("no batch of a producer: id " + producerId + ", epoch " + epoch
-                    + ", sequence " + baseSequence + ", " + recordCount + " records");
+            throw new IllegalArgumentException("Invalid producer batch: id " + producerId + ", epoch " + epoch + ", sequence " + baseSequence + ", " + recordCount + " records");
         }
     }
 
-    /** The sequence of the batch that follows. */
+    /** Returns the base sequence of the next batch. */
     public int nextSequence() {
         return plus(baseSequence, recordCount);
     }

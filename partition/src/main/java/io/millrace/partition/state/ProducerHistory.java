@@ -7,17 +7,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a partition remembers of one producer: its latest batches in its latest epoch. Immutable, so that what is not
- * committed can be taken back by putting the earlier value in its place.
+ * The state of one producer in a partition: the latest batches of its latest epoch. It is immutable, so an uncommitted
+ * change is rolled back by restoring the previous value.
  *
- * @param batches 1 to {@link io.millrace.protocol.Idempotence#REMEMBERED_BATCHES}, in the order of the log
+ * @param batches 1 to {@link io.millrace.protocol.Idempotence#REMEMBERED_BATCHES} batches, in log order
  */
 record ProducerHistory(short epoch, List<Written> batches) {
     /**
      * A batch in the log.
      *
-     * @param baseOffset of its first record; where all are left out, that of whatever came next
-     * @param leftOut so many of its records are not there
+     * @param baseOffset the offset of its first written record, or the next offset if all records were duplicates
+     * @param duplicateCount the number of its records that were dropped as duplicates
      */
     record Written(int baseSequence, int recordCount, long baseOffset, int leftOut) {
         boolean isSameAs(ProducerBatch batch) {
@@ -30,9 +30,10 @@ record ProducerHistory(short epoch, List<Written> batches) {
     }
 
     /**
-     * The history after this batch. It looks at no sequence: what is in the log was let in by its leader.
+     * Returns the state after this batch. The sequence is not checked, because the leader validated it before
+     * appending.
      *
-     * @param before null if nothing was known of the producer
+     * @param before null if the producer was unknown
      */
     static ProducerHistory after(@Nullable ProducerHistory before, ProducerBatch batch, long baseOffset, int leftOut) {
         List<Written> batches = new ArrayList<>(REMEMBERED_BATCHES);
@@ -80,7 +81,7 @@ record ProducerHistory(short epoch, List<Written> batches) {
                 : new SequenceVerdict.OutOfOrder(expected);
     }
 
-    /** Of two numbers on a circle, the one from which it is less than half a turn to the other. */
+    /** Compares sequence numbers with wraparound. One precedes another if it is less than half the range behind. */
     private static boolean isBefore(int sequence, int other) {
         int ahead = other - sequence & Integer.MAX_VALUE;
         return ahead != 0 && ahead <= Integer.MAX_VALUE / 2;

@@ -9,53 +9,53 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The idempotent producers of one partition and the batches that they wrote last, so that a leader can tell a new batch from
- * one that is sent again (KIP-98 has the idea).
+ * The idempotent producers of a partition and their latest batches, which let a leader distinguish a new batch from a
+ * retry (see KIP-98).
  *
- * <p>It follows the log and not the commit: a leader decides when it proposes, while earlier batches are still on their
- * way. What is cut off again is taken back. So each of its states is a function of a prefix of the log, and all replicas
- * agree. Ahead of the log are only the leader's own proposals:
+ * <p>The table is updated on append, not on commit, because the leader decides while earlier batches are still in
+ * flight. Truncated entries are rolled back. Each state is therefore a function of a log prefix, and all replicas
+ * agree. Only the leader's own proposals are ahead of the log:
  *
  * <pre>
- *    committed           appended           proposed
- *  ─────────────────┼──────────────────┼────────────────▶
- *    for ever          truncated:         abandoned, when the leadership ends
- *                      undone             or the log has caught up
+ * committed          appended           proposed
+ * ─────────────────┼──────────────────┼────────────────▶
+ * permanent          rolled back on     discarded when leadership ends
+ *                    truncation         or the log catches up
  * </pre>
  *
- * <p>It holds a limited number of producers. Of one too many, the one whose latest batch lies furthest back in the log is
- * forgotten; its next batch is that of an unknown producer. So are those that have not written for long, by the time that the log tells
- * ({@link LogTime}).
+ * <p>The number of producers is limited. When the limit is exceeded, the producer that wrote least recently is evicted,
+ * and its next batch comes from an unknown producer. Idle producers also expire, based on the {@link LogTime} entries
+ * in the log.
  */
 public final class ProducerTable {
-    /** All replicas must agree on it. A producer takes less than a KiB. */
+    /** Must be the same on all replicas. A producer takes less than 1 KiB. */
     public static final int PRODUCERS_MAX = 10_000;
 
-    /** @param turn of its latest batch, among all batches */
+    /** @param ordinal the position of the producer's latest batch among all batches */
     private record Known(long turn, ProducerHistory history) {}
 
-    /** Entry {@code index} has changed this producer; before, this was known of it, or nothing. */
+    /** The state of a producer before the entry at {@code index} changed it; null if it was unknown. */
     private record Undo(long index, long producerId, @Nullable Known before) {}
 
-    /** All batches before this turn were in the log at this time. */
+    /** Records that all batches before this ordinal were in the log at this time. */
     record Mark(long millis, long turn) {}
 
-    /** Before entry {@code index}, these were the marks. */
+    /** The marks before the entry at {@code index}. */
     private record MarksUndo(long index, List<Mark> before) {}
 
     private final int producersMax;
     private final Map<Long, Known> producers = new HashMap<>();
-    /** By the turn of its latest batch, each producer. */
+    /** Producer ids keyed by the ordinal of their latest batch. */
     private final TreeMap<Long, Long> byTurn = new TreeMap<>();
 
     private long nextTurn;
-    /** Rising, and no more than it takes to tell whose turn is too long ago. */
+    /** In ascending order. Only the marks needed to expire producers are kept. */
     private List<Mark> marks = List.of();
 
     private final ArrayDeque<MarksUndo> marksUndos = new ArrayDeque<>();
-    /** Of the entries that are not committed, in the order in which things happened. */
+    /** The undo records of uncommitted entries, oldest first. */
     private final ArrayDeque<Undo> undos = new ArrayDeque<>();
-    /** Of the producers of which something is proposed and not appended yet, how they will stand then. */
+    /** The future state of producers with batches that are proposed but not yet appended. */
     private final Map<Long, ProducerHistory> proposed = new HashMap<>();
 
     public ProducerTable() {
@@ -64,45 +64,45 @@ public final class ProducerTable {
 
     public ProducerTable(int producersMax) {
         if (producersMax < 1) {
-            throw new IllegalArgumentException("room for " + producersMax + " producers");
+            throw new IllegalArgumentException("producersMax must be at least 1: " + producersMax);
         }
         this.producersMax = producersMax;
     }
 
-    /** Decides about a batch that comes after everything that was appended and proposed so far. */
+    /** Checks a batch that follows everything appended and proposed so far. */
     SequenceVerdict verdictOn(ProducerBatch batch) {
         ProducerHistory known = latestOf(batch.producerId());
         return known == null ? ProducerHistory.verdictWithout(batch) : known.verdictOn(batch);
     }
 
     /**
-     * One that was accepted counts as proposed.
+     * Records an accepted batch as proposed.
      *
-     * @param baseOffset the one that it will have
-     * @param leftOut so many of its records are not written
+     * @param baseOffset the offset it will have
+     * @param duplicateCount the number of its records that are dropped as duplicates
      */
     void propose(ProducerBatch batch, long baseOffset, int leftOut) {
         long id = batch.producerId();
         proposed.put(id, ProducerHistory.after(latestOf(id), batch, baseOffset, leftOut));
     }
 
-    /** What was proposed included. */
+    /** Returns a producer's state, including proposed batches. */
     private @Nullable ProducerHistory latestOf(long producerId) {
         ProducerHistory ahead = proposed.get(producerId);
         Known known = producers.get(producerId);
         return ahead != null || known == null ? ahead : known.history();
     }
 
-    /** What was proposed and did not arrive in the log never will. */
+    /** Discards proposed batches that did not reach the log and never will. */
     public void abandonProposed() {
         proposed.clear();
     }
 
     /**
-     * The log has this batch, or what is left of it, in an entry that may yet be cut off.
+     * Applies a batch from an uncommitted entry.
      *
-     * @param baseOffset not before that of any batch before
-     * @param leftOut so many of its records are not written
+     * @param baseOffset at least the base offset of every earlier batch
+     * @param duplicateCount the number of its records that were dropped as duplicates
      */
     void appended(long index, ProducerBatch batch, long baseOffset, int leftOut) {
         long lastIndex = undos.isEmpty() ? 0 : undos.getLast().index();
@@ -130,7 +130,10 @@ public final class ProducerTable {
         set(forgotten, null);
     }
 
-    /** The log tells the time, in an entry that may yet be cut off. If a leader's clock is behind its predecessor's, it stands still. */
+    /**
+     * Applies an uncommitted log time entry. If a leader's clock is behind its predecessor's, the time does not go
+     * backward.
+     */
     void timed(long index, LogTime time) {
         marksUndos.add(new MarksUndo(index, marks));
         List<Mark> after = new ArrayList<>(marks);
@@ -145,7 +148,7 @@ public final class ProducerTable {
         }
     }
 
-    /** When the log told the time last; {@link Long#MIN_VALUE}: never. */
+    /** Returns the latest log time, or {@link Long#MIN_VALUE} if there is none. */
     long timeMillis() {
         return marks.isEmpty() ? Long.MIN_VALUE : marks.get(marks.size() - 1).millis();
     }
@@ -156,7 +159,7 @@ public final class ProducerTable {
                 + " after index " + lastIndex + ", offset " + latestOffset());
     }
 
-    /** Entry {@code fromIndex} and all after it are gone. */
+    /** Rolls back the entries from {@code fromIndex} on. */
     public void truncated(long fromIndex) {
         while (!undos.isEmpty() && undos.getLast().index() >= fromIndex) {
             Undo undo = undos.removeLast();
@@ -167,7 +170,7 @@ public final class ProducerTable {
         }
     }
 
-    /** Everything up to here stays for ever. */
+    /** Drops the undo records up to this index. */
     public void committed(long index) {
         while (!undos.isEmpty() && undos.getFirst().index() <= index) {
             undos.removeFirst();
@@ -181,7 +184,7 @@ public final class ProducerTable {
         return producers.size();
     }
 
-    /** A table of its own, as of the last committed entry. */
+    /** Returns an independent copy as of the last committed entry. */
     public ProducerTable committedCopy() {
         ProducerTable copy = new ProducerTable(producersMax);
         copy.producers.putAll(producers);
@@ -194,7 +197,7 @@ public final class ProducerTable {
         return copy;
     }
 
-    /** Everything but what is proposed, without a checksum; see {@link #fromBytes}. */
+    /** Serializes the table, without proposed batches or a checksum. See {@link #fromBytes}. */
     public byte[] toBytes() {
         return ProducerTableFormat.write(new ProducerTableFormat.Content(
                 byTurn.values().stream().map(id -> Map.entry(id, historyOf(id))).toList(),
@@ -205,9 +208,9 @@ public final class ProducerTable {
     }
 
     /**
-     * The inverse of {@link #toBytes}; nothing can be taken back from it.
+     * Deserializes the output of {@link #toBytes}. The result has no undo records.
      *
-     * @throws IllegalArgumentException for anything that {@code toBytes} did not make
+     * @throws IllegalArgumentException if the bytes were not produced by {@code toBytes}
      */
     public static ProducerTable fromBytes(byte[] bytes) {
         return fromBytes(bytes, PRODUCERS_MAX);
@@ -231,7 +234,7 @@ public final class ProducerTable {
         return table;
     }
 
-    /** Where the last batch that is remembered begins; -1 if there is none. */
+    /** Returns the base offset of the latest tracked batch, or -1 if there is none. */
     private long latestOffset() {
         return byTurn.isEmpty()
                 ? -1

@@ -8,15 +8,15 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A {@link ProducerTable} as bytes, big endian. Disks hold it: a change of it is a new version.
+ * The big-endian encoding of a {@link ProducerTable}. It is stored on disk, so any change needs a new version.
  *
  * <pre>
- *  version, 1 byte: 1, 2 or 3 │ producers, 4 │ per producer, by the turn of its latest batch:
- *     id, 8 │ epoch, 2 │ batches, 1 │ per batch, the oldest first: base sequence, 4 │ records, 4 │ base offset, 8 │ from version 2 on: left out, 4
- *  version 3: marks, 4 │ per mark, rising: milliseconds, 8 │ so many of the producers wrote nothing since, 4
+ * version, 1 byte: 1, 2 or 3 │ producers, 4 │ per producer, least recently written first:
+ *     id, 8 │ epoch, 2 │ batches, 1 │ per batch, oldest first:
+ *         base sequence, 4 │ records, 4 │ base offset, 8 │ since version 2: duplicates, 4
+ * version 3: marks, 4 │ per mark, ascending: milliseconds, 8 │ producers that have not written since, 4
  * </pre>
- *
- * The earliest version is written that says everything.
+ * The writer uses the lowest version that can represent the table.
  */
 final class ProducerTableFormat {
     private static final int WHOLE_BATCHES = 1;
@@ -31,8 +31,10 @@ final class ProducerTableFormat {
     private ProducerTableFormat() {}
 
     /**
-     * @param producers by the turn of their latest batch
-     * @param marks their turns count the producers
+     * The serialized content of a table.
+     *
+     * @param producers ordered by their latest batch, oldest first
+     * @param marks marks whose ordinals count producers instead of batches
      */
     record Content(List<Map.Entry<Long, ProducerHistory>> producers, List<ProducerTable.Mark> marks) {}
 
@@ -74,9 +76,11 @@ final class ProducerTableFormat {
         return to.bytes();
     }
 
-    /** @throws IllegalArgumentException for what {@link #write} does not make, as far as one producer alone can tell */
+    /**
+     * @throws IllegalArgumentException if the bytes are malformed; consistency between producers is not checked here
+     */
     static Content read(byte[] bytes) {
-        ByteReader from = new ByteReader("table of producers", bytes);
+        ByteReader from = new ByteReader("valid producer table", bytes);
         int version = from.requireVersion(WHOLE_BATCHES, WITH_LEFT_OUT, WITH_TIME);
         List<Map.Entry<Long, ProducerHistory>> producers = new ArrayList<>();
         for (long left = from.count(PRODUCER_BYTES + BATCH_BYTES); left > 0; left--) {
@@ -116,7 +120,7 @@ final class ProducerTableFormat {
                             && batch.leftOut() >= 0
                             && batch.leftOut() <= batch.recordCount()
                             && batch.baseOffset() >= end,
-                    batch + " after those up to offset " + end);
+                    "invalid batch " + batch + " after offset " + end);
             end = batch.baseOffset() + batch.recordCount() - batch.leftOut();
             batches.add(batch);
         }

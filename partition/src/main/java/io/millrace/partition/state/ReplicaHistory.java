@@ -6,22 +6,22 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The {@link WriteHistory} of a replica, from its start on: first found again, then following the log.
+ * Loads a replica's {@link WriteHistory} after a start and then keeps it in step with the log.
  *
- * <p>How much of a log that was found on disk is committed is not known, and what is not may be cut off. So the history is
- * made of entries only as they are known to be committed, until it has passed the end of what was found; what is appended
- * meanwhile waits.
+ * <p>It is not known how much of the log on disk is committed, and the rest may be truncated. Existing entries are
+ * therefore replayed only once they are known to be committed. New entries are buffered until the replay has reached
+ * the end of the existing log.
  *
  * <pre>
- *   from a snapshot    read as it is committed     found, perhaps cut off       appended since
- *  ─────────────────┬────────────────────────────┬───────────────────────────┬─────────────────▶
- *                                              applied                   lastFound    waiting
+ * from a snapshot    replayed once committed      on disk, may be truncated   appended since the start
+ * ─────────────────┬────────────────────────────┬───────────────────────────┬─────────────────▶
+ *                                            applied                  lastIndexOnDisk   buffered
  * </pre>
  *
- * <p>A leader's own first entry comes after all that was found: once that is committed, the history can be completed.
+ * <p>A leader's own first entry follows all existing entries, so loading can finish once that entry is committed.
  */
 public final class ReplicaHistory {
-    /** Entries that the history needs, both ends included. */
+    /** An inclusive range of entries to replay. */
     public record Range(long first, long last) {}
 
     private final ArrayDeque<Logged> waiting = new ArrayDeque<>();
@@ -32,15 +32,15 @@ public final class ReplicaHistory {
     private long lastFound;
     private long committed;
 
-    /** @param lastFound the last entry of the log as it was found */
+    /** @param lastIndexOnDisk the last index of the log when it was opened */
     public ReplicaHistory(long lastFound) {
         this.lastFound = lastFound;
     }
 
     /**
-     * Where to begin: with the history as of an entry that was committed, or with an empty one before the first entry.
+     * Sets the starting point: the state as of a committed entry, or an empty state at index 0.
      *
-     * @param index at most that of the last entry found
+     * @param index at most the last index on disk
      */
     public void restored(WriteHistory from, long index) {
         history = from;
@@ -50,17 +50,17 @@ public final class ReplicaHistory {
         completeIfPossible();
     }
 
-    /** The last entry of the log as it was found, as far as that is still there. */
+    /** Returns the last index of the log when it was opened, lowered by any later truncation. */
     public long lastFound() {
         return lastFound;
     }
 
-    /** Whether the history says all that the log does. */
+    /** Returns whether the state reflects the whole log. */
     public boolean isComplete() {
         return complete;
     }
 
-    /** Whether the history says all that committed entries do: it needs none of them any more. */
+    /** Returns whether the state reflects all committed entries, so that it no longer needs any of them. */
     public boolean hasAllCommitted() {
         return complete || (restored && toRead().isEmpty());
     }
@@ -68,27 +68,26 @@ public final class ReplicaHistory {
     /** @throws IllegalStateException unless {@link #isComplete()} */
     public WriteHistory complete() {
         if (!complete) {
-            throw new IllegalStateException("not everything is known yet that was written");
+            throw new IllegalStateException("Producer state is not fully loaded");
         }
         return history;
     }
 
-    /** These entries are committed and found on disk, and the history lacks them; empty if there is nothing to read now. */
+    /** Returns the committed entries on disk that still need to be replayed, or empty if there are none right now. */
     public Optional<Range> toRead() {
         long last = Math.min(committed, lastFound);
         return restored && !complete && applied < last ? Optional.of(new Range(applied + 1, last)) : Optional.empty();
     }
 
     /**
-     * What {@link #toRead()} asked for, or the beginning of it.
+     * Applies the range returned by {@link #toRead()}, or a prefix of it.
      *
-     * @param found what these entries say, in order
-     * @param last the last entry that was read
+     * @param updates the updates from these entries, in order
+     * @param last the last index that was read
      */
     public void read(List<Logged> found, long last) {
         if (last <= applied || last > Math.min(committed, lastFound)) {
-            throw new IllegalStateException("broken invariant: read up to entry " + last + ", applied " + applied
-                    + ", committed " + committed + ", found " + lastFound);
+            throw new IllegalStateException("broken invariant: read up to entry " + last + ", applied " + applied + ", committed " + committed + ", on disk " + lastFound);
         }
         found.forEach(history::appended);
         history.committed(last);
@@ -104,7 +103,7 @@ public final class ReplicaHistory {
         }
     }
 
-    /** Entry {@code fromIndex} and all after it are gone. */
+    /** Rolls back the entries from {@code fromIndex} on. */
     public void truncated(long fromIndex) {
         if (complete) {
             history.truncated(fromIndex);
@@ -117,7 +116,7 @@ public final class ReplicaHistory {
         completeIfPossible();
     }
 
-    /** What was proposed here and did not arrive in the log never will. */
+    /** Discards proposed writes that did not reach the log and never will. */
     public void abandonProposed() {
         history.abandonProposed();
     }
@@ -130,8 +129,8 @@ public final class ReplicaHistory {
     }
 
     /**
-     * The last entry known to be committed. After a start that may be more than Raft knows: a snapshot was taken of what was
-     * committed.
+     * Returns the highest index known to be committed. After a restart it can exceed Raft's commit index, because
+     * snapshots cover only committed entries.
      */
     public long committedIndex() {
         return committed;

@@ -1,17 +1,17 @@
 package io.millrace.partition.state;
 
-/** What a leader does with the batch of an idempotent producer, given what is in the log: one case for each answer. */
+/** The result of checking an idempotent producer's batch against the log. */
 public sealed interface SequenceVerdict {
 
-    /** It is the next one: append it. */
+    /** The batch is next in sequence and should be appended. */
     enum Accepted implements SequenceVerdict {
         ACCEPTED
     }
 
     /**
-     * It is in the log already, from this offset on, though perhaps not committed yet.
+     * The batch is already in the log at this offset, but may not be committed yet.
      *
-     * @param leftOut so many of its records are not, since others of the same content were there before; see {@link WriteHistory}
+     * @param duplicateCount the number of its records that content deduplication dropped; see {@link WriteHistory}
      */
     record Duplicate(long baseOffset, int leftOut) implements SequenceVerdict {
         public Duplicate(long baseOffset) {
@@ -19,18 +19,18 @@ public sealed interface SequenceVerdict {
         }
     }
 
-    /** All of its records are in the log already, so long ago that nobody remembers their offsets. */
+    /** The batch is already in the log, but its offsets are no longer tracked. */
     enum DuplicateTooOld implements SequenceVerdict {
         DUPLICATE_TOO_OLD
     }
 
-    /** Batches before it are missing, or it was cut differently from what is in the log. */
+    /** Earlier batches are missing, or the batch boundaries differ from those in the log. */
     record OutOfOrder(int expectedSequence) implements SequenceVerdict {}
 
-    /** The producer has begun a later epoch since. */
+    /** The producer has since started a newer epoch. */
     record Fenced(short currentEpoch) implements SequenceVerdict {}
 
-    /** Not the beginning of a sequence, and nothing is known of what came before: never written here, or forgotten. */
+    /** The batch does not start a sequence, and the producer has never written here or has expired. */
     enum UnknownProducer implements SequenceVerdict {
         UNKNOWN_PRODUCER
     }

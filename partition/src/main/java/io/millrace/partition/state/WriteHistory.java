@@ -9,23 +9,24 @@ import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a partition remembers of what was written to it: which batches by which producer, and, if it compares records by content,
- * what was in them. A function of the log; see {@link ProducerTable} and {@link DedupWindow}.
+ * The deduplication state of a partition: each producer's latest batches and, with content deduplication, the hashes of
+ * recent records. It is a deterministic function of the log. See {@link ProducerTable} and {@link DedupWindow}.
  *
- * <p>Whether records are compared may change while the log grows, and differ between replicas for a while: so the log itself says what was
- * compared. Records with a digest are followed by that, which counts as soon as they are in the log as well, since a leader may be lost
- * between the two; the others by what is in them.
+ * <p>Content deduplication can be switched on or off at any time, and replicas may briefly disagree about it. The log
+ * itself therefore shows which records were deduplicated. Records with a digest are applied from that digest, but only
+ * once they are in the log too, because the leader may fail between the two entries. Other records are applied from
+ * their batch headers.
  */
 public final class WriteHistory {
-    /** What an entry of the log says. */
+    /** The update that one log entry makes. */
     public sealed interface Logged {
         long index();
 
         /**
-         * Records.
+         * A data entry.
          *
-         * @param term of the leader that made the entry
-         * @param batches those of idempotent producers
+         * @param term the term of the leader that created the entry
+         * @param batches the batches of idempotent producers
          */
         record Records(long index, long term, long baseOffset, int count, List<Digest.Numbered> batches)
                 implements Logged {
@@ -37,7 +38,10 @@ public final class WriteHistory {
         record Timed(long index, LogTime time) implements Logged {}
 
         record Digested(long index, long term, Digest digest) implements Logged {
-            /** A leader that compares has a digest before all its records, and its last one is theirs. */
+            /**
+             * Returns whether this digest describes the records. A deduplicating leader writes a digest directly before
+             * every data entry.
+             */
             private boolean isOf(Records records) {
                 return term == records.term
                         && digest.baseOffset() == records.baseOffset
@@ -46,7 +50,7 @@ public final class WriteHistory {
         }
     }
 
-    /** @param recordsIndex the entry of its records; {@link #NOT_YET} */
+    /** @param recordsIndex the index of the digest's data entry, or {@link #NOT_YET} */
     private record Noted(Logged.Digested digested, long recordsIndex) {
         private static final long NOT_YET = 0;
 
@@ -55,21 +59,21 @@ public final class WriteHistory {
         }
     }
 
-    /** The table of producers alone begins with its own version, which is less. */
+    /** Higher than every version of a bare producer table, so the first byte distinguishes the two formats. */
     private static final int VERSION = 16;
 
     private final ProducerTable producers;
-    /** Null unless records are compared by content. */
+    /** Null unless content deduplication is on. */
     private final @Nullable DedupWindow window;
-    /** Those whose records may not be in the log yet, or may be cut off again. */
+    /** Digests whose records are not in the log yet or may still be truncated. */
     private final ArrayDeque<Noted> digests = new ArrayDeque<>();
 
-    /** Whether others compared committed records while this one did not: what was in them it cannot know. */
+    /** Whether committed digests were skipped because deduplication was off here, so that their hashes are missing. */
     private boolean lacksContents;
 
     private long committed;
 
-    /** @param bounds for the comparison by content; empty: there is none */
+    /** @param bounds the content deduplication limits, or empty if it is off */
     public WriteHistory(Optional<DedupBounds> bounds) {
         this(new ProducerTable(), bounds.map(DedupWindow::new).orElse(null));
     }
@@ -79,16 +83,16 @@ public final class WriteHistory {
         this.window = window;
     }
 
-    // -------------------------------------------------------------------------------------------------------- leading
+    // Leader decisions
 
     /**
-     * Decides about a request that comes after everything that was appended and proposed so far; what is to be appended counts as
+     * Decides on a request that follows everything appended and proposed so far. Records to be appended are tracked as
      * proposed.
      *
-     * @param batch what the request is, if it is an idempotent producer's
-     * @param recordCount of the request
-     * @param hashes of its records, in order; empty if they are not compared by content
-     * @param nextOffset the one that the first record to be written gets
+     * @param batch the batch header, if the producer is idempotent
+     * @param recordCount the number of records in the request
+     * @param hashes the hashes of the records, in order; empty without content deduplication
+     * @param nextOffset the offset for the first record that is written
      */
     public WriteVerdict propose(
             Optional<ProducerBatch> batch, int recordCount, List<ContentHash> hashes, long nextOffset, long nowMillis) {
@@ -122,15 +126,15 @@ public final class WriteHistory {
     }
 
     /**
-     * Finds out what became of each record at the first attempt: those that were written follow each other, all others lie before. If one
-     * was written anew since, too much time has passed.
+     * Reconstructs the original result for a retried batch. Its written records have consecutive offsets, and its
+     * duplicates refer to lower ones. If one of the records has been written again since, the retry is too old.
      */
     private WriteVerdict again(SequenceVerdict.Duplicate original, int recordCount, List<ContentHash> hashes) {
         int written = recordCount - original.leftOut();
         if (original.leftOut() == 0) {
             return new WriteVerdict.Settled(original.baseOffset(), true, List.of());
         } else if (window == null) {
-            // Contents are not compared any more: nobody knows which of the records were left out.
+            // Deduplication has been switched off, so it is unknown which records were dropped.
             return new WriteVerdict.Refused(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD);
         }
         List<DuplicateRecord> duplicates = new ArrayList<>();
@@ -148,7 +152,7 @@ public final class WriteHistory {
                 : new WriteVerdict.Refused(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD);
     }
 
-    /** What was proposed and did not arrive in the log never will. */
+    /** Discards proposed writes that did not reach the log and never will. */
     public void abandonProposed() {
         producers.abandonProposed();
         if (window != null) {
@@ -156,9 +160,9 @@ public final class WriteHistory {
         }
     }
 
-    // ---------------------------------------------------------------------------------------------- following the log
+    // Log events
 
-    /** The log has this, in an entry that may yet be cut off. */
+    /** Applies an uncommitted entry. */
     public void appended(Logged logged) {
         if (logged instanceof Logged.Records records) {
             appended(records);
@@ -200,7 +204,7 @@ public final class WriteHistory {
         }
     }
 
-    /** Entry {@code fromIndex} and all after it are gone. */
+    /** Rolls back the entries from {@code fromIndex} on. */
     public void truncated(long fromIndex) {
         producers.truncated(fromIndex);
         if (window != null) {
@@ -214,7 +218,7 @@ public final class WriteHistory {
         }
     }
 
-    /** Everything up to here stays for ever. */
+    /** Makes the entries up to this index permanent. */
     public void committed(long index) {
         committed = Math.max(committed, index);
         producers.committed(index);
@@ -224,7 +228,7 @@ public final class WriteHistory {
         forgetDigests();
     }
 
-    /** Those whose records are committed, and those that a later one has taken the place of, for good. */
+    /** Drops the digests whose records are committed, and those superseded by a later committed digest. */
     private void forgetDigests() {
         while (!digests.isEmpty()
                 && ((!digests.getFirst().isAwaited() && digests.getFirst().recordsIndex() <= committed)
@@ -240,9 +244,9 @@ public final class WriteHistory {
         return iterator.next();
     }
 
-    // -------------------------------------------------------------------------------------------------------- as bytes
+    // Serialization
 
-    /** When the log said last what time it is, as far as that is of use; {@link Long#MIN_VALUE}: never. */
+    /** Returns the latest log time, or {@link Long#MIN_VALUE} if there is none. */
     public long timeMillis() {
         return producers.timeMillis();
     }
@@ -251,12 +255,12 @@ public final class WriteHistory {
         return producers.producerCount();
     }
 
-    /** Of what it remembers of contents, when it is written. */
+    /** Returns the serialized size of the deduplication window. */
     public long windowBytes() {
         return window == null ? 0 : window.sizeInBytes();
     }
 
-    /** A history of its own, as of the last committed entry. */
+    /** Returns an independent copy as of the last committed entry. */
     public WriteHistory committedCopy() {
         WriteHistory copy = new WriteHistory(producers.committedCopy(), window == null ? null : window.committedCopy());
         copy.committed = committed;
@@ -270,13 +274,14 @@ public final class WriteHistory {
     }
 
     /**
-     * Everything but what is proposed, without a checksum; see {@link #fromBytes}. If nobody compared anything, that is the table of
-     * producers; else:
+     * Serializes the state, without proposed writes or a checksum. See {@link #fromBytes}. If content deduplication was
+     * never used, the result is just the producer table. Otherwise it is:
      *
      * <pre>
-     *  version, 1 byte: 16 │ size, 4 │ {@link ProducerTable} │ compared, 1: 0 or 1
-     *  if compared: {@link DedupBounds}: milliseconds, 8 │ records, 4 │ first offset, 8 │ records, 4 │ per record: hash, 16 │ milliseconds, 8
-     *  size, 4; 0 if there is none │ term, 8 │ {@link Digest} whose records are not in the log yet
+     * version, 1 byte: 16 │ size, 4 │ {@link ProducerTable} │ has window, 1: 0 or 1
+     * if it has a window: {@link DedupBounds}: milliseconds, 8 │ records, 4
+     *     first offset, 8 │ records, 4 │ per record: hash, 16 │ milliseconds, 8
+     * size, 4; 0 if there is none │ term, 8 │ {@link Digest} whose records are not in the log yet
      * </pre>
      */
     public byte[] toBytes() {
@@ -284,7 +289,7 @@ public final class WriteHistory {
         if (window == null && digests.isEmpty() && !lacksContents) {
             return table;
         }
-        // More than one there is only while something is not committed.
+        // There are several pending digests only while entries are uncommitted.
         Logged.Digested last = digests.isEmpty() ? null : digests.getLast().digested();
         byte[] digest = last == null ? new byte[0] : last.digest().toBytes();
         ByteWriter to = new ByteWriter(1
@@ -310,16 +315,17 @@ public final class WriteHistory {
     }
 
     /**
-     * The inverse of {@link #toBytes}; nothing can be taken back from it. Of contents it knows what the bytes do, if anything.
+     * Deserializes the output of {@link #toBytes}. The result cannot be rolled back, and has only the content hashes
+     * that were serialized.
      *
-     * @throws IllegalArgumentException for anything that {@code toBytes} did not make
+     * @throws IllegalArgumentException if the bytes were not produced by {@code toBytes}
      */
     public static WriteHistory fromBytes(byte[] bytes, Optional<DedupBounds> bounds) {
         if (bytes.length == 0 || bytes[0] != VERSION) {
             return new WriteHistory(
                     ProducerTable.fromBytes(bytes), bounds.map(DedupWindow::new).orElse(null));
         }
-        ByteReader from = new ByteReader("history of what was written", bytes);
+        ByteReader from = new ByteReader("valid producer state", bytes);
         from.requireVersion(VERSION);
         ProducerTable table = ProducerTable.fromBytes(from.bytes((int) from.get(4)));
         boolean compared = from.get(1) != 0;
@@ -342,10 +348,10 @@ public final class WriteHistory {
     }
 
     /**
-     * The same, or empty if there is more to be found in the log: what others compared while this history did not. A window that is wider now
-     * begins with what the narrower one had.
+     * Like {@link #fromBytes}, but returns empty if the bytes lack content hashes that replaying the log would provide.
+     * A window that has been enlarged starts with the contents of the smaller one.
      *
-     * @throws IllegalArgumentException as {@link #fromBytes}
+     * @throws IllegalArgumentException as for {@link #fromBytes}
      */
     public static Optional<WriteHistory> wholeFromBytes(byte[] bytes, Optional<DedupBounds> bounds) {
         WriteHistory history = fromBytes(bytes, bounds);

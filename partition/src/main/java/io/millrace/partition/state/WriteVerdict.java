@@ -2,31 +2,34 @@ package io.millrace.partition.state;
 
 import java.util.List;
 
-/** What a leader does with a request to write. */
+/** A leader's decision on a produce request. */
 public sealed interface WriteVerdict {
     /**
-     * Append it, without the duplicates. If there is nothing else in it and it is an idempotent producer's batch, it is appended all the same, in its
-     * numbers.
+     * Append the request without its duplicates. An idempotent batch of only duplicates is still appended, to record
+     * its sequence numbers.
      *
-     * @param baseOffset of the first record that is written; -1 if none is
-     * @param duplicates records that are there already, by their places; none in a partition that does not compare by content
+     * @param baseOffset the offset of the first written record; -1 if none is written
+     * @param duplicates the records that already exist, by index in the request; empty without content deduplication
      */
     record Append(long baseOffset, List<DuplicateRecord> duplicates) implements WriteVerdict {}
 
     /**
-     * Append nothing: everything in it is there, though perhaps not committed yet.
+     * Append nothing, because all records already exist. They may not be committed yet.
      *
-     * @param baseOffset of the first record that the request has written, in an earlier attempt; -1 if it never wrote one
-     * @param repeated whether an idempotent producer has sent it again
-     * @param duplicates those of its records that it did not write
+     * @param baseOffset the offset of the first record that an earlier attempt wrote; -1 if it wrote none
+     * @param repeated whether the request is an idempotent producer's retry
+     * @param duplicates the records that the request did not write
      */
     record Settled(long baseOffset, boolean repeated, List<DuplicateRecord> duplicates) implements WriteVerdict {
-        /** The offset of a record with whose commit this one's are committed; none if that is all there is on its way. */
+        /**
+         * Returns the offset whose commit completes this request, or {@link Long#MAX_VALUE} if it must wait for
+         * everything in flight.
+         */
         public long awaited() {
             return duplicates.isEmpty() ? baseOffset : Long.MAX_VALUE;
         }
     }
 
-    /** @param why anything but accepted or a duplicate whose offsets are known */
+    /** @param reason any verdict other than accepted or a duplicate with known offsets */
     record Refused(SequenceVerdict why) implements WriteVerdict {}
 }

@@ -34,20 +34,20 @@ class HandOffExecutorTest {
     }
 
     @Test
-    void whatATaskBringsLastGoesOnOnItsThread() {
+    void lastSubmittedTaskRunsOnTheSameThread() {
         CompletableFuture<Thread> first = new CompletableFuture<>();
         CompletableFuture<Thread> last = new CompletableFuture<>();
         CompletableFuture<Thread> other = new CompletableFuture<>();
         executor.execute(() -> {
             executor.execute(() -> other.complete(Thread.currentThread()));
             executor.execute(() -> last.complete(Thread.currentThread()));
-            other.join(); // by another thread, or never
+            other.join(); // completes only if another thread runs it
             first.complete(Thread.currentThread());
         });
         assertThat(last.join()).isSameAs(first.join()).isNotSameAs(other.join());
     }
 
-    /** Akka ends the process then: an actor that was left in the middle of something must not go on. */
+    /** Akka then exits the process, because an actor that failed in the middle of a message must not continue. */
     @Test
     void exceptionOfTaskReachesTheHandler() throws InterruptedException {
         StackOverflowError own = new StackOverflowError();
@@ -57,9 +57,9 @@ class HandOffExecutorTest {
         assertThat(failures.take()).isSameAs(own);
     }
 
-    /** Akka's tells a logger, which is an actor, and the end of the process waits for that one. */
+    /** Akka's handler messages the logger actor, and process exit waits for that actor. */
     @Test
-    void whoHearsOfAFailureMayWaitForWhatHeBrings() throws InterruptedException {
+    void exceptionHandlerMayWaitForTasksItSubmits() throws InterruptedException {
         CountDownLatch logged = new CountDownLatch(1);
         CompletableFuture<HandOffExecutor> own = new CompletableFuture<>();
         HandOffExecutor failing = new HandOffExecutor("failing", 2, false, (thread, failure) -> {
@@ -86,11 +86,11 @@ class HandOffExecutorTest {
     }
 
     @Test
-    void nothingIsLostIfNoThreadCanBeStarted() throws InterruptedException {
+    void noTaskIsLostWhenThreadsCannotBeStarted() throws InterruptedException {
         AtomicBoolean isOutOfThreads = new AtomicBoolean();
         HandOffExecutor poor = new HandOffExecutor("poor", 2, false, this::note, () -> {
             if (isOutOfThreads.get()) {
-                throw new OutOfMemoryError("as Thread.start says it");
+                throw new OutOfMemoryError("simulated Thread.start failure");
             }
         });
         CountDownLatch all = new CountDownLatch(3);
@@ -111,7 +111,7 @@ class HandOffExecutorTest {
     }
 
     @Test
-    void everythingIsDoneOnceHoweverManyBringMore() throws InterruptedException {
+    void everyTaskRunsWhenTasksSubmitMoreTasks() throws InterruptedException {
         int depth = 14;
         CountDownLatch all = new CountDownLatch((1 << depth) - 1);
         executor.execute(() -> branch(depth, all));
@@ -126,9 +126,9 @@ class HandOffExecutorTest {
         }
     }
 
-    /** As Akka Streams does when it starts a stream. */
+    /** Akka Streams blocks like this when it materializes a stream. */
     @Test
-    void whoBlocksGivesAwayWhatHeHasBrought() {
+    void blockingTaskReleasesItsLocalTasksToThePool() {
         CompletableFuture<String> answer = new CompletableFuture<>();
         CompletableFuture<String> heard = new CompletableFuture<>();
         executor.execute(() -> {
@@ -143,7 +143,7 @@ class HandOffExecutorTest {
     }
 
     @Test
-    void whatWaitsHasItsTurnWhileAnotherBringsItselfForEver() {
+    void selfResubmittingTaskDoesNotStarveQueuedTasks() {
         HandOffExecutor alone = new HandOffExecutor("alone", 1, false, this::note);
         try {
             CompletableFuture<Void> waiting = new CompletableFuture<>();
@@ -164,17 +164,17 @@ class HandOffExecutorTest {
     }
 
     @Test
-    void aTaskThatFailsTakesNothingAlong() {
+    void failingTaskDoesNotLoseTheTaskItSubmitted() {
         CompletableFuture<Void> next = new CompletableFuture<>();
         executor.execute(() -> {
             executor.execute(() -> next.complete(null));
-            throw new IllegalStateException("as planned");
+            throw new IllegalStateException("expected failure");
         });
         next.join();
     }
 
     @Test
-    void whoHasWaitedForTheDiskGoesOnWithWhoeverWaitedForHim() {
+    void blockingThreadRunsTheFollowUpTask() {
         HandOffExecutor disk = new HandOffExecutor("disk", 1, true, this::note);
         try {
             CompletableFuture<Thread> writer = new CompletableFuture<>();
@@ -194,7 +194,7 @@ class HandOffExecutorTest {
     }
 
     @Test
-    void whatBlocksRunsOnItsOwnThreadsOnly() {
+    void blockingTasksRunOnlyOnTheBlockingExecutor() {
         HandOffExecutor disk = new HandOffExecutor("disk", 1, true, this::note);
         try {
             CompletableFuture<String> writer = new CompletableFuture<>();
@@ -206,9 +206,9 @@ class HandOffExecutorTest {
         }
     }
 
-    /** It would keep the other waiting for as long as the disk takes. */
+    /** Otherwise the non-blocking task would wait for the disk. */
     @Test
-    void whatWaitsForTheDiskIsDoneLast() {
+    void blockingTaskRunsAfterNonBlockingTask() {
         HandOffExecutor disk = new HandOffExecutor("disk", 2, true, this::note);
         try {
             BlockingQueue<String> done = new LinkedBlockingQueue<>();

@@ -29,7 +29,7 @@ class GroupCommitJournalTest {
     private static final String OURS = "millrace.journal";
     private static final String AKKAS = "akka.persistence.journal.inmem";
 
-    /** A journal, asked as Akka's persistent actors ask. */
+    /** A client that sends a journal the same messages as Akka's persistent actors do. */
     private static final class Asked {
         private final TestKit probe;
         private final ActorRef journal;
@@ -74,7 +74,7 @@ class GroupCommitJournalTest {
             probe.expectMsgClass(akka.persistence.DeleteMessagesSuccess.class);
         }
 
-        /** What is replayed, and at last the highest sequence number. */
+        /** Returns the replayed events, followed by the highest sequence number. */
         List<String> replay(String id, long from, long to, long max) {
             journal.tell(new JournalProtocol.ReplayMessages(from, to, max, id, probe.getRef()), probe.getRef());
             List<String> heard = new ArrayList<>();
@@ -99,9 +99,12 @@ class GroupCommitJournalTest {
                         .withFallback(ConfigFactory.load()));
     }
 
-    /** Random writes, deletions and replays, and a restart of ours between: the same answers as from Akka's. */
+    /**
+     * Compares random writes, deletions and replays with Akka's in-memory journal, restarting our journal between
+     * rounds.
+     */
     @Test
-    void itAnswersAsAkkasOwnJournalDoes(@TempDir File directory) {
+    void behavesLikeAkkaInMemoryJournal(@TempDir File directory) {
         Random random = new Random(20261121);
         List<String> ids = List.of("raft|a", "raft|b", "raft|ab");
         long[] last = new long[ids.size()];
@@ -129,7 +132,7 @@ class GroupCommitJournalTest {
                     long to = random.nextBoolean() ? Long.MAX_VALUE : from + random.nextInt(4);
                     long max = random.nextBoolean() ? Long.MAX_VALUE : random.nextInt(4);
                     assertThat(ours.replay(id, from, to, max))
-                            .as("round %s step %s: %s from %s to %s, %s at most", round, step, id, from, to, max)
+                            .as("round %s step %s: %s from %s to %s, max %s", round, step, id, from, to, max)
                             .isEqualTo(oracle.replay(id, from, to, max));
                 }
                 TestKit.shutdownActorSystem(system);
@@ -139,9 +142,9 @@ class GroupCommitJournalTest {
         }
     }
 
-    /** LevelDB itself would end the process. */
+    /** Without the free space check, LevelDB would crash the process. */
     @Test
-    void nothingIsWrittenToADiskThatIsAboutToBeFull(@TempDir File directory) throws IOException {
+    void rejectsWritesWhenDiskIsAlmostFull(@TempDir File directory) throws IOException {
         AtomicLong free = new AtomicLong(JournalRoom.BYTES_MIN);
         byte[] key = {1};
         try (LevelDb db = LevelDb.open(directory, free::get)) {
@@ -155,7 +158,7 @@ class GroupCommitJournalTest {
     }
 
     @Test
-    void anIdThatBeginsLikeAnotherHasEventsOfItsOwn(@TempDir File directory) throws IOException {
+    void persistenceIdsWithCommonPrefixHaveSeparateEvents(@TempDir File directory) throws IOException {
         try (LevelDb db = LevelDb.open(directory)) {
             for (String id : List.of("orders-1", "orders-10", "orders-1\0")) {
                 db.write(batch -> batch.put(new JournalKey(id).at(1), new byte[0]));

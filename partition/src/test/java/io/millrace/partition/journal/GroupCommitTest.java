@@ -10,9 +10,9 @@ import java.util.function.Consumer;
 import org.iq80.leveldb.WriteBatch;
 import org.junit.jupiter.api.Test;
 
-@SuppressWarnings("FutureReturnValueIgnored") // Some writes are only there for the others.
+@SuppressWarnings("FutureReturnValueIgnored") // Some writes exist only to fill a batch.
 class GroupCommitTest {
-    /** Work waits until the test runs it. */
+    /** Tasks stay queued until the test runs them. */
     private final ArrayDeque<Runnable> work = new ArrayDeque<>();
 
     private final List<List<String>> forced = new ArrayList<>();
@@ -21,12 +21,12 @@ class GroupCommitTest {
 
     private final GroupCommit commits = new GroupCommit(this::force, work::add);
 
-    @SuppressWarnings("NullAway") // No batch is needed: changes only say that they were asked.
+    @SuppressWarnings("NullAway") // No batch is needed, because the changes only record that they were called.
     private void force(Consumer<WriteBatch> content) {
         group = new ArrayList<>();
         content.accept(null);
         if (diskFails) {
-            throw new IllegalStateException("the disk fails");
+            throw new IllegalStateException("simulated disk failure");
         }
         forced.add(group);
     }
@@ -36,11 +36,11 @@ class GroupCommitTest {
     }
 
     @Test
-    void whatWaitsSharesAForceInTheOrderOfItsArrival() {
+    void pendingWritesShareOneFsyncInArrivalOrder() {
         CompletableFuture<Void> first = write("a");
         CompletableFuture<Void> second = write("b");
         write("c");
-        assertThat(work).as("one run for all").hasSize(1);
+        assertThat(work).as("one drain task for all writes").hasSize(1);
         assertThat(second).isNotDone();
         work.remove().run();
         assertThat(forced).containsExactly(List.of("a", "b", "c"));
@@ -49,7 +49,7 @@ class GroupCommitTest {
     }
 
     @Test
-    void whatComesDuringAForceGoesWithTheNextOfTheSameRun() {
+    void writesArrivingDuringFsyncGoIntoNextBatchOfSameTask() {
         assertThat(commits.write(batch -> {
                     group.add("a");
                     write("b");
@@ -60,14 +60,14 @@ class GroupCommitTest {
         assertThat(forced).containsExactly(List.of("a"), List.of("b", "c"));
         assertThat(work).isEmpty();
         write("d");
-        assertThat(work).as("a new run after the end of the first").hasSize(1);
+        assertThat(work).as("a new drain task after the first has finished").hasSize(1);
     }
 
     @Test
-    void aChangeThatCannotBeMadeFailsAlone() {
+    void failingChangeDoesNotAffectOtherWrites() {
         CompletableFuture<Void> first = write("a");
         CompletableFuture<Void> broken = commits.write(batch -> {
-                    throw new IllegalStateException("what it would delete is damaged");
+                    throw new IllegalStateException("the row to delete is corrupt");
                 })
                 .toCompletableFuture();
         CompletableFuture<Void> second = write("b");
@@ -79,7 +79,7 @@ class GroupCommitTest {
     }
 
     @Test
-    void afterAFailureNothingIsWrittenAnyMore() {
+    void allWritesFailAfterDiskFailure() {
         diskFails = true;
         CompletableFuture<Void> failed = write("a");
         work.remove().run();

@@ -43,9 +43,9 @@ class LevelDbTest {
         }
     }
 
-    /** LevelDB itself would open it, and only the replicas whose rows these are would notice. */
+    /** LevelDB alone would open this database, and only the replicas that own the corrupt rows would notice. */
     @Test
-    void aJournalWithADamagedRowIsSetAside() throws IOException {
+    void journalWithCorruptRowIsMovedAside() throws IOException {
         Random random = new Random(1);
         try (LevelDb db = LevelDb.open(directory)) {
             db.write(batch -> {
@@ -56,7 +56,7 @@ class LevelDbTest {
                 }
             });
         }
-        try (LevelDb db = LevelDb.openOrBeginAnew(directory)) { // from its log to a table
+        try (LevelDb db = LevelDb.openOrBeginAnew(directory)) { // reopening moves the rows from the log to a table
             assertThat(rowsIn(db)).isEqualTo(ROWS);
         }
         Path table = files(directory.toPath(), ".sst").stream().findFirst().orElseGet(() -> parent.resolve("no table"));
@@ -70,7 +70,10 @@ class LevelDbTest {
         assertThat(parent.toFile().list()).hasSize(2).anyMatch(name -> name.startsWith("journal-damaged-"));
     }
 
-    /** Each in a write of its own, which is forced before the next; all in LevelDB's log, since they are few. */
+    /**
+     * Writes each row in its own fsynced write and returns LevelDB's log file. The rows are few enough to stay in that
+     * file.
+     */
     private Path logWith(int rows, int valueBytes) throws IOException {
         Random random = new Random(1);
         try (LevelDb db = LevelDb.open(directory)) {
@@ -84,10 +87,13 @@ class LevelDbTest {
         return files(directory.toPath(), ".log").get(0);
     }
 
-    /** LevelDB itself would open it without the rows from there to the end of the block: an earlier state, which looks like a good one. */
+    /**
+     * LevelDB alone would drop the rows from the corruption to the end of the block, and return an older state that
+     * looks valid.
+     */
     @ParameterizedTest
     @ValueSource(ints = {200, 50_000})
-    void aJournalWithADamagedLogIsSetAside(int valueBytes) throws IOException {
+    void journalWithCorruptLogIsMovedAside(int valueBytes) throws IOException {
         Path log = logWith(20, valueBytes);
         byte[] good = Files.readAllBytes(log);
         for (int at : new int[] {0, 4, 6, 100, good.length / 2, good.length - valueBytes - 100}) {
@@ -104,10 +110,10 @@ class LevelDbTest {
         assertThat(parent.toFile().list()).hasSize(2).anyMatch(name -> name.startsWith("journal-damaged-"));
     }
 
-    /** As a crash leaves it: of the last write, which nobody was told of, any sectors may be missing. */
+    /** After a crash, any sectors of the last write may be missing. That write was never acknowledged. */
     @ParameterizedTest
     @ValueSource(ints = {200, 50_000})
-    void aJournalWhoseLastWriteIsTornHasAllTheOthers(int valueBytes) throws IOException {
+    void journalWithTornLastWriteKeepsEarlierWrites(int valueBytes) throws IOException {
         Path log = logWith(20, valueBytes);
         byte[] good = Files.readAllBytes(log);
         assertThat(LevelDbLog.isDamaged(good)).isFalse();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Real sockets on loopback. */
+/** Tests peer connections over real loopback sockets. */
 @Timeout(120)
 class PeerLinksTest {
     private static final GroupKey GROUP = new GroupKey(17, 3);
@@ -77,7 +77,7 @@ class PeerLinksTest {
 
     private static void await(BooleanSupplier condition) {
         while (!condition.getAsBoolean()) {
-            Thread.onSpinWait(); // the test's timeout ends it
+            Thread.onSpinWait(); // bounded by the test timeout
         }
     }
 
@@ -92,7 +92,7 @@ class PeerLinksTest {
     }
 
     @Test
-    void theEndOfAProcessIsKnownAtOnce() throws Exception {
+    void peerExitIsDetectedImmediately() throws Exception {
         PeerLinks sender = links("a", CLUSTER, 0);
         sender.found("b", at(receiver().port()));
         await(() -> send(sender, new byte[0]));
@@ -102,13 +102,13 @@ class PeerLinksTest {
         assertThat(ended.poll(60, TimeUnit.SECONDS)).isEqualTo("a");
     }
 
-    /** Of a machine that lost power nobody says that its connections have ended. */
+    /** A host that loses power does not close its connections. */
     @Test
-    void theNextLinkOfAProcessTakesThePlaceOfTheOneBefore() throws Exception {
+    void newConnectionFromAPeerReplacesTheOldOne() throws Exception {
         int port = receiver().port();
         try (Socket lost = greeted(port);
                 Socket next = greeted(port)) {
-            assertThat(lost.getInputStream().read()).as("its end").isEqualTo(-1);
+            assertThat(lost.getInputStream().read()).as("end of stream").isEqualTo(-1);
             assertThat(ended).isEmpty();
             next.shutdownOutput();
             assertThat(ended.poll(60, TimeUnit.SECONDS)).isEqualTo("a");
@@ -116,14 +116,14 @@ class PeerLinksTest {
     }
 
     @Test
-    void whoSaysNothingIsTurnedAway() throws Exception {
+    void connectionWithoutHandshakeIsClosed() throws Exception {
         try (Socket silent =
                 new Socket(InetAddress.getLoopbackAddress(), receiver().port())) {
             assertThat(silent.getInputStream().read()).isEqualTo(-1);
         }
     }
 
-    /** As "a", which is welcome. */
+    /** Connects as peer "a" and completes the handshake. */
     private static Socket greeted(int port) throws IOException {
         Socket socket = new Socket(InetAddress.getLoopbackAddress(), port);
         ByteBuffer greeting = new Greeting(CLUSTER, "a", "b").toFrame();
@@ -137,7 +137,7 @@ class PeerLinksTest {
     }
 
     @Test
-    void framesArriveWholeAndThoseOfOneSenderInOrder() throws Exception {
+    void framesArriveIntactAndInOrderPerSender() throws Exception {
         PeerLinks sender = links("a", CLUSTER, 0);
         sender.found("b", at(receiver().port()));
         await(() -> send(sender, new byte[0]));
@@ -166,7 +166,7 @@ class PeerLinksTest {
             assertThat(frame.get(1)).isEqualTo((byte) expected[who]);
             for (int at = 2; at < frame.limit(); at++) {
                 if (frame.get(at) != frame.get(1)) {
-                    throw new AssertionError("byte " + at + " of frame " + expected[who] + " is another's");
+                    throw new AssertionError("byte " + at + " of frame " + expected[who] + " belongs to another frame");
                 }
             }
             expected[who]++;
@@ -177,7 +177,7 @@ class PeerLinksTest {
     }
 
     @Test
-    void aLinkThatBreaksIsMadeAgain() throws Exception {
+    void brokenConnectionIsReopened() throws Exception {
         PeerLinks sender = links("a", CLUSTER, 0);
         PeerLinks first = receiver();
         int port = first.port();
@@ -201,16 +201,16 @@ class PeerLinksTest {
     }
 
     @Test
-    void anotherClusterAndAnotherProcessAreNotLetIn() throws Exception {
+    void handshakeForAnotherClusterOrBrokerIsRejected() throws Exception {
         int port = receiver().port();
         PeerLinks stranger = links("c", "another cluster", 0);
         stranger.found("b", at(port));
         PeerLinks mistaken = links("d", CLUSTER, 0);
-        mistaken.found("e", at(port)); // whoever was there before
+        mistaken.found("e", at(port)); // a broker that used this address earlier
         PeerLinks friend = links("a", CLUSTER, 0);
         friend.found("b", at(port));
         for (int i = 0; i < 10; i++) {
-            await(() -> send(friend, new byte[] {1})); // time for the others to try
+            await(() -> send(friend, new byte[] {1})); // gives the others time to try connecting
             assertThat(next().peer()).isEqualTo("a");
         }
         assertThat(send(stranger, new byte[] {1})).isFalse();
@@ -218,12 +218,12 @@ class PeerLinksTest {
     }
 
     @Test
-    void aPeerThatTakesNothingAnyMoreIsGivenUp() throws Exception {
+    void connectionToPeerThatStopsReadingIsClosed() throws Exception {
         try (ServerSocket deaf = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             PeerLinks sender = links("a", CLUSTER, 0);
             sender.found("b", at(deaf.getLocalPort()));
             Socket socket = deaf.accept();
-            socket.getOutputStream().write(0); // welcome
+            socket.getOutputStream().write(0); // accept the handshake
             await(() -> send(sender, new byte[] {1}));
             await(() -> !send(sender, new byte[100_000]));
             socket.close();
@@ -231,7 +231,7 @@ class PeerLinksTest {
     }
 
     @Test
-    void whoHasLeftHasNoLink() throws Exception {
+    void removedPeerHasNoConnection() throws Exception {
         PeerLinks sender = links("a", CLUSTER, 0);
         sender.found("b", at(receiver().port()));
         await(() -> send(sender, new byte[] {1}));

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class CacheSpaceTest {
-    private static final List<Entry> ENTRIES = following(List.of(), 400, 1, 39); // 100 bytes each, but for no-ops
+    private static final List<Entry> ENTRIES = following(List.of(), 400, 1, 39); // 100 bytes each, except for no-ops
     private static final int CACHES = 8;
     private static final long PER_CACHE = 2_000;
     private static final long ALL = 5_000;
@@ -24,7 +24,7 @@ class CacheSpaceTest {
             .collect(Collectors.toList());
 
     @Test
-    void whoeverWasWrittenToLongestAgoMakesRoom() {
+    void evictsLeastRecentlyModifiedCache() {
         caches.forEach(cache -> cache.append(ENTRIES.subList(0, 3)));
         assertThat(caches).noneMatch(cache -> cache.firstIndex().isEmpty());
         caches.get(0).append(ENTRIES.subList(3, 6));
@@ -32,7 +32,7 @@ class CacheSpaceTest {
     }
 
     @Test
-    void whatMustBeKeptIsKeptThoughThereIsNoRoom() {
+    void pinnedEntriesStayEvenIfBudgetIsExceeded() {
         for (EntryCache cache : caches) {
             cache.keepFrom(1);
             cache.append(ENTRIES.subList(0, 10));
@@ -48,7 +48,7 @@ class CacheSpaceTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5})
-    void neverHoldsMoreThanItMayAndKnowsHowMuch(long seed) {
+    void trackedSizeIsAccurateAndWithinBudget(long seed) {
         SplittableRandom random = new SplittableRandom(seed);
         int[] appended = new int[CACHES];
         for (int step = 0; step < 2_000; step++) {

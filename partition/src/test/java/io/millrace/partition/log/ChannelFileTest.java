@@ -14,9 +14,9 @@ import org.junit.jupiter.api.io.TempDir;
 class ChannelFileTest {
     private static final int BLOCK = ChannelFile.BLOCK_BYTES;
 
-    /** Small and large writes, which take different ways to the disk, from any position, over what was written ahead. */
+    /** Mixes buffered small writes and direct large writes at arbitrary positions, overwriting preallocated space. */
     @Test
-    void whatIsWrittenInPiecesOfAnySizeIsReadBack(@TempDir Path directory) throws IOException {
+    void readsBackWritesOfAnySize(@TempDir Path directory) throws IOException {
         for (long seed = 0; seed < 20; seed++) {
             Random random = new Random(seed);
             FileStorage storage = FileStorage.in(directory);
@@ -35,7 +35,7 @@ class ChannelFileTest {
                     file.write(buffer.position(inBlock).put(piece).flip().position(inBlock), from);
                     BufferPool.SHARED.giveBack(buffer);
 
-                    int back = random.nextInt(from + 1); // what is read now may lie in memory when it is overwritten
+                    int back = random.nextInt(from + 1); // this read caches pages that a later write may overwrite
                     byte[] read = new byte[from + bytes - back];
                     assertThat(reader.read(ByteBuffer.wrap(read), back)).isEqualTo(read.length);
                     assertThat(Arrays.mismatch(read, Arrays.copyOfRange(expected.array(), back, from + bytes)))
@@ -51,9 +51,9 @@ class ChannelFileTest {
     }
 
     @Test
-    void buffersBeginWhereDirectWritesMayBeginAndShareNothing() {
+    void pooledBuffersAreBlockAlignedAndDoNotOverlap() {
         BufferPool pool = new BufferPool();
-        ByteBuffer[] buffers = new ByteBuffer[20]; // of several slabs
+        ByteBuffer[] buffers = new ByteBuffer[20]; // spans several slabs
         for (int i = 0; i < buffers.length; i++) {
             buffers[i] = pool.borrow().putInt(i).putInt(BufferPool.BUFFER_BYTES - Integer.BYTES, i);
         }

@@ -8,10 +8,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class EntryCacheTest {
-    private final List<Entry> entries = following(List.of(), 50, 1, 39); // 100 bytes each, but for no-ops
+    private final List<Entry> entries = following(List.of(), 50, 1, 39); // 100 bytes each, except for no-ops
 
     @Test
-    void keepsTheMostRecentEntriesWithinItsBytes() {
+    void keepsMostRecentEntriesWithinSizeLimit() {
         EntryCache cache = new EntryCache(LogFixtures.cacheSpace(2_000), OffsetReader.recordBatches(), 0);
         cache.append(entries);
         assertThat(cache.sizeBytes()).isLessThanOrEqualTo(2_000);
@@ -22,7 +22,7 @@ class EntryCacheTest {
     }
 
     @Test
-    void findsByOffsetWhatItHoldsAndNothingElse() {
+    void findsOnlyCachedEntriesByOffset() {
         EntryCache cache = new EntryCache(LogFixtures.cacheSpace(2_000), OffsetReader.recordBatches(), 0);
         cache.append(entries);
         long offset = 0;
@@ -42,7 +42,7 @@ class EntryCacheTest {
     }
 
     @Test
-    void truncatesAndGoesOn() {
+    void acceptsAppendsAfterTruncationAndEviction() {
         EntryCache cache = new EntryCache(LogFixtures.cacheSpace(100_000), OffsetReader.recordBatches(), 0);
         cache.append(entries);
         List<Entry> kept = entries.subList(0, 20);
@@ -59,14 +59,14 @@ class EntryCacheTest {
     }
 
     @Test
-    void anEntryLargerThanTheCacheIsNotKept() {
+    void entryLargerThanCacheIsNotKept() {
         EntryCache cache = new EntryCache(LogFixtures.cacheSpace(50), OffsetReader.recordBatches(), 0);
         cache.append(entries);
         assertThat(cache.sizeBytes()).isZero();
     }
 
     @Test
-    void keepsWhatItMustWhateverItCosts() {
+    void keepsPinnedEntriesRegardlessOfSize() {
         EntryCache cache = new EntryCache(LogFixtures.cacheSpace(150), OffsetReader.recordBatches(), 0);
         cache.keepFrom(1);
         cache.append(entries);
@@ -78,7 +78,7 @@ class EntryCacheTest {
     }
 
     @Test
-    void theFirstRecordTellsAnUnknownOffset() {
+    void derivesUnknownOffsetFromFirstRecord() {
         EntryCache cache = new EntryCache(LogFixtures.cacheSpace(100_000), OffsetReader.recordBatches(), 0);
         cache.truncateFrom(4, EntryCache.UNKNOWN);
         cache.append(List.of(LogFixtures.noop(4, 2)));

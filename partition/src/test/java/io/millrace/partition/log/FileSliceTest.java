@@ -24,7 +24,7 @@ class FileSliceTest {
     private static final int ALL = 1 << 20;
     private static final LogSettings SETTINGS = new LogSettings(200_000, 30_000, 4_096);
 
-    /** A socket that takes what it likes. */
+    /** A socket that accepts a random number of bytes per write. */
     private static final class Choosy implements WritableByteChannel {
         private final Random random;
         private final ByteArrayOutputStream taken = new ByteArrayOutputStream();
@@ -73,7 +73,7 @@ class FileSliceTest {
         return to;
     }
 
-    /** From the entry that has this offset on. */
+    /** Returns the concatenated payloads, starting at the entry that contains {@code fromOffset}. */
     private static byte[] payloads(List<Entry> entries, long fromOffset, long toOffset) {
         ByteArrayOutputStream payloads = new ByteArrayOutputStream();
         long next = 0;
@@ -88,7 +88,7 @@ class FileSliceTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5})
-    void isWhatReadingGives(long seed, @TempDir Path directory) throws IOException {
+    void sliceMatchesNormalRead(long seed, @TempDir Path directory) throws IOException {
         Random random = new Random(seed);
         try (SegmentedLog log = LogFixtures.open(FileStorage.in(directory), SETTINGS)) {
             List<Entry> entries = append(log, new ArrayList<>(), 60, random);
@@ -115,7 +115,7 @@ class FileSliceTest {
     }
 
     @Test
-    void canBeSentWhenItsSegmentIsGone(@TempDir Path directory) throws IOException {
+    void openSliceCanBeSentAfterSegmentIsDeleted(@TempDir Path directory) throws IOException {
         Random random = new Random(1);
         try (SegmentedLog log = LogFixtures.open(FileStorage.in(directory), SETTINGS)) {
             List<Entry> entries = append(log, new ArrayList<>(), 40, random);
@@ -135,7 +135,7 @@ class FileSliceTest {
     }
 
     @Test
-    void keepsItsFileOpenNoLongerThanItIsNeeded() throws IOException {
+    void closeReleasesFile() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         try (SegmentedLog log = LogFixtures.open(storage, SETTINGS)) {
             log.append(LogFixtures.following(List.of(), 3, 1, LARGE));
@@ -152,7 +152,7 @@ class FileSliceTest {
     }
 
     @Test
-    void endsBeforeWhatIsDamaged() throws IOException {
+    void sliceEndsBeforeCorruptEntry() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         try (SegmentedLog log = LogFixtures.open(storage, SETTINGS)) {
             List<Entry> entries = LogFixtures.following(List.of(), 3, 1, LARGE);
@@ -162,7 +162,7 @@ class FileSliceTest {
                     .filter(name -> name.endsWith(".log"))
                     .findFirst()
                     .orElseThrow();
-            storage.flipBit(file, SegmentHeader.BYTES + LARGE + 5_000, 3); // in the second
+            storage.flipBit(file, SegmentHeader.BYTES + LARGE + 5_000, 3); // in the second entry
             FileSlice slice = log.slice(0, 3, ALL).orElseThrow();
             assertThat(sent(slice, new Random(1)))
                     .isEqualTo(entries.get(0).payload().toByteArray());

@@ -21,7 +21,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Large writes are widened to whole blocks: they write the end of the entry before them again, which may be durable, and be read just then. */
+/**
+ * Tests for large writes, which are padded to whole blocks. They rewrite the end of the previous entry, which may
+ * already be durable and may be read concurrently.
+ */
 @Tag("slow")
 class LargeWritesTest {
     private static final LogSettings SETTINGS = new LogSettings(5 << 20, 64 << 10, 1 << 20);
@@ -57,7 +60,7 @@ class LargeWritesTest {
 
     @ParameterizedTest
     @MethodSource("seeds")
-    void whatWasForcedIsThereAfterEachCrash(long seed) throws IOException {
+    void flushedEntriesSurviveEveryCrash(long seed) throws IOException {
         Random random = new Random(seed);
         SimulatedStorage storage = new SimulatedStorage();
         SegmentedLog log = open(storage, SETTINGS);
@@ -88,7 +91,7 @@ class LargeWritesTest {
     }
 
     @Test
-    void oneAfterAnotherIsOneWriteOfWholeBlocks() throws IOException {
+    void consecutiveLargeAppendIsOneBlockAlignedWrite() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         SegmentedLog log = open(storage, SETTINGS);
         append(log, 1, StorageFile.LARGE_BYTES);
@@ -100,9 +103,9 @@ class LargeWritesTest {
                 .isZero();
     }
 
-    /** With real files, where these writes go past the page cache and reads through it. */
+    /** Uses real files, so that large writes bypass the page cache while reads go through it. */
     @Test
-    void whoReadsTheEndMeanwhileSeesEachEntryAsItWasWritten(@TempDir Path directory) throws IOException {
+    void concurrentTailReaderSeesIntactEntries(@TempDir Path directory) throws IOException {
         Random random = new Random(1);
         AtomicBoolean written = new AtomicBoolean();
         try (SegmentedLog log = open(FileStorage.in(directory), SETTINGS)) {
@@ -127,7 +130,7 @@ class LargeWritesTest {
         }
     }
 
-    /** Checksums are verified with each read. */
+    /** Reads the last entry, which verifies its checksum. */
     private static void readLast(SegmentedLog log) {
         long last = log.lastPosition().index();
         try {

@@ -17,7 +17,7 @@ import java.util.Optional;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
-/** What crashes and bad disks do to a log, and what it makes of it. */
+/** Tests of log recovery after crashes and disk corruption. */
 class LogCrashTest {
     private static final String FIRST = "00000000000000000001.log";
     private static final LogSettings ONE_SEGMENT = new LogSettings(1 << 20, 300, 0);
@@ -27,7 +27,7 @@ class LogCrashTest {
     }
 
     @Test
-    void anUnsyncedTailThatIsCutAtAnyByteLosesOnlyThatTail() throws IOException {
+    void unsyncedTailTruncatedAtAnyByteLosesOnlyThatTail() throws IOException {
         List<Entry> synced = following(List.of(), 4, 1, 20);
         List<Entry> tail = following(synced, 4, 1, 20);
         SimulatedStorage storage = new SimulatedStorage();
@@ -53,7 +53,7 @@ class LogCrashTest {
     }
 
     @Test
-    void aSyncedLogThatBecameShorterIsNotOpened() throws IOException {
+    void truncatedSyncedLogFailsToOpen() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         SegmentedLog log = open(storage, ONE_SEGMENT);
         log.append(following(List.of(), 8, 1, 20));
@@ -67,7 +67,7 @@ class LogCrashTest {
     }
 
     @Test
-    void anyFlippedBitOfASyncedLogIsFoundOutBeforeItIsReturned() throws IOException {
+    void anyBitFlipInSyncedLogIsDetected() throws IOException {
         List<Entry> entries = following(List.of(), 8, 1, 20);
         for (boolean indexed : List.of(false, true)) {
             SimulatedStorage storage = new SimulatedStorage();
@@ -100,7 +100,7 @@ class LogCrashTest {
     }
 
     @Test
-    void aFlippedBitOfASealedSegmentIsFoundOutWithAndWithoutIndex() throws IOException {
+    void bitFlipInSealedSegmentIsDetectedWithAndWithoutIndex() throws IOException {
         List<Entry> entries = following(List.of(), 40, 1, 100);
         SimulatedStorage storage = new SimulatedStorage();
         try (SegmentedLog log = open(storage)) {
@@ -127,7 +127,7 @@ class LogCrashTest {
     }
 
     @Test
-    void aDamagedOrMissingIndexIsMadeAgain() throws IOException {
+    void corruptOrMissingIndexIsRebuilt() throws IOException {
         List<Entry> entries = following(List.of(), 40, 1, 100);
         SimulatedStorage storage = new SimulatedStorage();
         try (SegmentedLog log = open(storage)) {
@@ -157,7 +157,7 @@ class LogCrashTest {
     }
 
     @Test
-    void aTornHeaderOfANewSegmentIsNoDamageAndOneOfAUsedSegmentIs() throws IOException {
+    void invalidSegmentHeaderIsCorruptionOnlyIfSegmentHasFrames() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         List<Entry> entries = following(List.of(), 40, 1, 100);
         try (SegmentedLog log = open(storage)) {
@@ -181,7 +181,7 @@ class LogCrashTest {
     }
 
     @Test
-    void aMissingSegmentIsDamage() throws IOException {
+    void missingSegmentIsCorruption() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         try (SegmentedLog log = open(storage)) {
             log.append(following(List.of(), 60, 1, 100));
@@ -193,20 +193,20 @@ class LogCrashTest {
     }
 
     @Test
-    void aFrameCopiedIntoAMessageProvesNothing() throws IOException {
+    void frameCopiedIntoPayloadIsNotTreatedAsFrame() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         SegmentedLog log = open(storage, ONE_SEGMENT);
         List<Entry> first = following(List.of(), 3, 1, 50);
         log.append(first);
         log.sync();
-        // A batch whose bytes are the segment's own: what a backup of the broker through itself would be.
+        // A batch that contains the segment's own bytes, as if the broker's files were backed up to one of its topics.
         byte[] copy = storage.contentOf(FIRST);
         byte[] batch = LogFixtures.batch(log.nextOffset(), 1, 0, copy.length, 1);
         System.arraycopy(copy, 0, batch, 61, copy.length);
         int end = (int) log.sizeBytes();
         log.append(List.of(new Entry(
                 4, 1, io.millrace.partition.raft.EntryType.DATA, io.millrace.partition.raft.Payload.wrap(batch))));
-        storage.flipBit(FIRST, end + 5, 1); // torn: the header of entry 4
+        storage.flipBit(FIRST, end + 5, 1); // simulates a torn header of entry 4
         storage.kill();
         try (SegmentedLog after = open(storage, ONE_SEGMENT)) {
             assertThat(all(after)).isEqualTo(first);
@@ -214,11 +214,11 @@ class LogCrashTest {
     }
 
     /**
-     * A life of appends, syncs, truncations, trims and resets, and in the middle of it, at any operation on the disk, a
-     * crash. The promise: what was synced and not truncated is there as it was; what was truncated is not.
+     * Runs random appends, syncs, truncations and reopens, and crashes at an arbitrary disk operation. Entries that
+     * were synced and not truncated must survive unchanged, and truncated entries must not reappear.
      */
     @Test
-    void whateverWasSyncedSurvivesACrashAtAnyOperation() throws IOException {
+    void syncedEntriesSurviveCrashAtAnyOperation() throws IOException {
         for (int seed = 0; seed < 5_000; seed++) {
             Random random = new Random(seed);
             SimulatedStorage storage = new SimulatedStorage();
@@ -246,11 +246,11 @@ class LogCrashTest {
     }
 
     /**
-     * What a life leaves behind.
+     * The expected state of the log after one run.
      *
-     * @param promised entries from index 1 on that must be there
-     * @param written entries from index 1 on that may be there, the promised ones included
-     * @param firstIndex the log must not start after this
+     * @param promised the entries, from index 1, that must be present
+     * @param written the entries, from index 1, that may be present, including the durable ones
+     * @param firstIndex the log must not start after this index
      */
     private record Life(List<Entry> promised, List<Entry> written, long firstIndex) {}
 
@@ -318,9 +318,12 @@ class LogCrashTest {
         return new Life(promised, written, firstIndex);
     }
 
-    /** Who finds part of a log, and takes it for all, would vote for what it had acknowledged otherwise. */
+    /**
+     * A replica that mistook a partly deleted log for a complete one could vote for a candidate that lacks acknowledged
+     * entries.
+     */
     @Test
-    void aLogWhoseDeletionHasBegunIsNone() throws IOException {
+    void partlyDeletedLogDoesNotExist() throws IOException {
         for (int seed = 0; seed < 60; seed++) {
             SimulatedStorage storage = new SimulatedStorage();
             SegmentedLog log = open(storage);
@@ -342,7 +345,7 @@ class LogCrashTest {
     }
 
     @Test
-    void aResetIsDoneOrNotDoneAfterACrashAtAnyOperation() throws IOException {
+    void resetIsAtomicUnderCrashAtAnyOperation() throws IOException {
         List<Entry> entries = following(List.of(), 60, 1, 100);
         for (int seed = 0; seed < 1_200; seed++) {
             Random random = new Random(seed);
@@ -380,9 +383,12 @@ class LogCrashTest {
         }
     }
 
-    /** Found by the simulator (seed 927 then): the note of the intention was read, acted upon, and lost. */
+    /**
+     * Regression test for a bug found by the simulator: recovery acted on an intent file that was not durable, and a
+     * crash then lost the file.
+     */
     @Test
-    void aResetWhoseFsyncFailedIsDoneOrNotDoneAfterAKillAndACrashAtAnyOperation() throws IOException {
+    void resetIsAtomicAfterFailedFsyncKillAndCrash() throws IOException {
         List<Entry> entries = following(List.of(), 60, 1, 100);
         Snapshot snapshot = snapshotOf(following(List.of(), 80, 5, 10));
         for (int seed = 0; seed < 2_000; seed++) {
@@ -414,9 +420,11 @@ class LogCrashTest {
         }
     }
 
-    /** Found by the simulator: what a failed fsync leaves can be read, and is not on the disk. */
+    /**
+     * Regression test for a bug found by the simulator: after a failed fsync, a snapshot is readable but not on disk.
+     */
     @Test
-    void noSegmentGoesForASnapshotThatCanOnlyBeRead() throws IOException {
+    void segmentsAreNotDeletedForNonDurableSnapshot() throws IOException {
         for (int seed = 0; seed < 50; seed++) {
             SimulatedStorage storage = new SimulatedStorage();
             List<Entry> entries = following(List.of(), 60, 1, 100);
@@ -434,7 +442,7 @@ class LogCrashTest {
     }
 
     @Test
-    void anyFlippedBitOfWhatALogBeginsWithIsFoundOut() throws IOException {
+    void anyBitFlipInStartSnapshotIsDetected() throws IOException {
         SimulatedStorage storage = new SimulatedStorage();
         String name;
         try (SegmentedLog log = open(storage)) {

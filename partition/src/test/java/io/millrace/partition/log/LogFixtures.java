@@ -16,18 +16,21 @@ import java.util.List;
 import java.util.Random;
 import java.util.Set;
 
-/** Entries to put into logs. */
+/** Entries, snapshots and settings for log tests. */
 final class LogFixtures {
     static final LogSettings SMALL = new LogSettings(2_000, 200, 1_024);
 
     private LogFixtures() {}
 
-    /** For one cache, which may use all of it. */
+    /** Returns a budget that a single cache may use entirely. */
     static CacheSpace cacheSpace(long bytes) {
         return new CacheSpace(new CacheSpace.Limits(bytes, bytes));
     }
 
-    /** A record batch as far as the log looks: header, then bytes that the index and the term decide. */
+    /**
+     * Returns a record batch with only the header fields that the log reads, followed by a body generated from the
+     * seed.
+     */
     static byte[] batch(long baseOffset, int records, long maxTimestamp, int bodyBytes, long seed) {
         ByteBuffer bytes = ByteBuffer.allocate(61 + bodyBytes);
         bytes.putLong(0, baseOffset)
@@ -64,7 +67,7 @@ final class LogFixtures {
         return offset;
     }
 
-    /** Entries that follow {@code log}: each of one to three records. */
+    /** Returns entries that follow {@code log}. Each data entry has one to three records. */
     static List<Entry> following(List<Entry> log, int count, long term, int bodyBytes) {
         long offset = nextOffsetAfter(log);
         List<Entry> entries = new ArrayList<>();
@@ -81,7 +84,7 @@ final class LogFixtures {
 
     static final Configuration FOUNDING = Configuration.founding(Membership.ofVoters(Set.of(new NodeId(1))));
 
-    /** Drops whole segments, of those that end before an entry. */
+    /** Deletes all segments that end before the given entry. */
     static void trim(SegmentedLog log, long firstKept) throws IOException {
         LogPosition position = log.trimmableTo(firstKept - 1);
         if (position.index() > log.start().index()) {
@@ -89,7 +92,7 @@ final class LogFixtures {
         }
     }
 
-    /** What stands for these entries, which a log begins with. */
+    /** Returns the snapshot of a log that consists of these entries. */
     static Snapshot snapshotOf(List<Entry> entries) {
         Everything state = new Everything();
         long nextOffset = 0;
@@ -101,7 +104,7 @@ final class LogFixtures {
         return new Snapshot(last, nextOffset, FOUNDING, state.snapshot());
     }
 
-    /** A state in which every entry leaves a trace. */
+    /** A state machine that hashes every entry. */
     private static final class Everything implements StateMachine {
         private long lastIndex;
         private long hash;
@@ -129,7 +132,7 @@ final class LogFixtures {
         }
     }
 
-    /** The settings of segments and salts that make a run repeatable. */
+    /** Opens a log with small segments and deterministic salts. */
     static SegmentedLog open(Storage storage) throws IOException {
         return open(storage, SMALL);
     }

@@ -19,11 +19,11 @@ import net.jqwik.api.state.Action;
 import net.jqwik.api.state.ActionChain;
 import net.jqwik.api.state.Transformer;
 
-/** Whatever is done to a log, it and a plain list that the same is done to are alike. */
+/** A model-based test that applies the same operations to a log and to a plain list, and compares them. */
 class LogModelTest {
     private static final LogSettings SETTINGS = new LogSettings(1_500, 150, 512);
 
-    /** The log, and what should be in it. */
+    /** The log under test and its expected contents. */
     private static final class Subject {
         final SimulatedStorage storage = new SimulatedStorage();
         SegmentedLog log;
@@ -142,7 +142,7 @@ class LogModelTest {
     }
 
     @Property(tries = 300)
-    void aLogIsAsGoodAsAList(@ForAll("lives") ActionChain<Subject> lives) {
+    void logBehavesLikeList(@ForAll("lives") ActionChain<Subject> lives) {
         lives.run();
     }
 }

@@ -15,7 +15,7 @@ class RetentionTest {
     private static final Retention AN_HOUR = new Retention(HOUR, Retention.UNLIMITED);
     private static final Retention KILOBYTE = new Retention(Retention.UNLIMITED, 1_000);
 
-    /** Ten entries, a hundred bytes each. */
+    /** Returns a segment of ten entries with 100 bytes each. */
     private static SegmentSummary segment(int number, long maxTimestamp) {
         return new SegmentSummary(
                 number * 10L + 1, number * 10L + 10, number * 10L, number * 10L + 10, 1_000, maxTimestamp);
@@ -30,7 +30,7 @@ class RetentionTest {
     }
 
     @Test
-    void aSegmentGoesWhenItsLastRecordIsTooOld() {
+    void segmentIsDeletedWhenItsNewestRecordExpires() {
         List<SegmentSummary> segments = segments(0, 1_000, 2_000, 3_000);
         assertThat(AN_HOUR.due(segments, 40, HOUR)).isEmpty();
         assertThat(AN_HOUR.due(segments, 40, HOUR + 1)).hasValue(10);
@@ -38,37 +38,37 @@ class RetentionTest {
     }
 
     @Test
-    void soDoesTheOneThatGrows() {
+    void activeSegmentAlsoExpiresByAge() {
         assertThat(AN_HOUR.due(segments(0, 1_000), 20, HOUR + 1_001)).hasValue(20);
         assertThat(AN_HOUR.due(segments(OffsetReader.NO_TIMESTAMP), 10, Long.MAX_VALUE))
-                .as("without records there is nothing to lose")
+                .as("an active segment without records never expires")
                 .isEmpty();
     }
 
     @Test
-    void aSegmentGoesWhenThereIsEnoughWithoutIt() {
+    void segmentIsDeletedWhenLaterSegmentsReachSizeLimit() {
         assertThat(KILOBYTE.due(segments(1, 1), 20, 0)).hasValue(10);
         assertThat(KILOBYTE.due(segments(1), 10, 0)).isEmpty();
         assertThat(new Retention(Retention.UNLIMITED, 1_001).due(segments(1, 1), 20, 0))
                 .isEmpty();
         assertThat(new Retention(Retention.UNLIMITED, 0).due(segments(1, 1, 1), 30, 0))
-                .as("not the one that grows")
+                .as("the active segment is not deleted by size")
                 .hasValue(20);
     }
 
     @Test
-    void whatIsNotCommittedStays() {
+    void uncommittedEntriesAreNotDeleted() {
         assertThat(AN_HOUR.due(segments(0, 0, 0), 19, 2 * HOUR)).hasValue(10);
     }
 
     @Test
-    void aSegmentOfNothingButLeadersNoOpsGoesWithTheOthers() {
+    void segmentWithOnlyNoOpsIsDeletedWithExpiredSegments() {
         assertThat(AN_HOUR.due(segments(OffsetReader.NO_TIMESTAMP, 0, 9 * HOUR), 30, 2 * HOUR))
                 .hasValue(20);
     }
 
     @Property(tries = 1_000)
-    void whatGoesIsABeginningAndWhatStaysIsTooYoungAndNotTooMuch(@ForAll long seed) {
+    void deletesCommittedPrefixAndKeepsRestWithinLimits(@ForAll long seed) {
         SplittableRandom random = new SplittableRandom(seed);
         long[] timestamps = random.longs(1 + random.nextInt(8), 0, 3 * HOUR).toArray();
         List<SegmentSummary> segments = segments(timestamps);

@@ -29,7 +29,7 @@ class SegmentedLogTest {
     private final SimulatedStorage storage = new SimulatedStorage();
 
     @Test
-    void aFreshLogIsEmptyAndStaysSo() throws IOException {
+    void newLogIsEmptyBeforeAndAfterReopening() throws IOException {
         try (SegmentedLog log = open(storage)) {
             assertThat(log.start()).isEqualTo(LogPosition.ZERO);
             assertThat(log.lastPosition()).isEqualTo(LogPosition.ZERO);
@@ -79,7 +79,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void aReadIsBoundedButNeverEmptyHanded() throws IOException {
+    void readRespectsMaxBytesButReturnsAtLeastOneEntry() throws IOException {
         SegmentedLog log = open(storage, LogSettings.DEFAULT);
         List<Entry> entries = List.of(data(1, 1, 0, 1, 39), data(2, 1, 1, 1, 39), data(3, 1, 2, 1, 5_000_000));
         log.append(entries);
@@ -91,7 +91,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void refusesWhatDoesNotFollowAndGoesOn() throws IOException {
+    void rejectsOutOfOrderEntriesAndStaysUsable() throws IOException {
         SegmentedLog log = open(storage);
         log.append(List.of(data(1, 5, 0, 2, 10)));
         for (Entry bad : List.of(data(3, 5, 2, 1, 1), data(2, 4, 2, 1, 1), data(2, 5, 3, 1, 1), data(1, 5, 2, 1, 1))) {
@@ -102,7 +102,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void groupsWritesAndForcesOnlyWhatIsNew() throws IOException {
+    void batchesWritesAndFlushesOnlyNewData() throws IOException {
         SegmentedLog log = open(storage, LogSettings.DEFAULT);
         log.append(List.of(data(1, 1, 0, 1, 10))); // preallocates
         int writes = storage.writes();
@@ -115,7 +115,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void aSmallEntryNeverWaitsForManyZeros() throws IOException {
+    void smallAppendPreallocatesInSmallSteps() throws IOException {
         SegmentedLog log = open(storage, LogSettings.DEFAULT);
         StorageFile file = storage.open(SegmentHeader.fileName(1));
         List<Entry> entries = following(List.of(), 2_000, 1, 1_000);
@@ -128,7 +128,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void truncationReachesBackOverSegmentsAndIsDurable() throws IOException {
+    void truncationSpansSegmentsAndIsDurable() throws IOException {
         List<Entry> entries = new ArrayList<>(following(List.of(), 60, 1, 100));
         entries.addAll(following(entries, 20, 2, 100));
         for (int from = 1; from <= 80; from++) {
@@ -149,7 +149,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void trimsWholeSegmentsAndSaysWhereItStarts() throws IOException {
+    void prefixTruncationDeletesWholeSegmentsAndMovesStart() throws IOException {
         List<Entry> entries = following(List.of(), 60, 1, 100);
         SegmentedLog log = open(storage);
         log.append(entries);
@@ -173,7 +173,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void whatIsTrimmedIsFoldedIntoWhatTheLogBeginsWith() throws IOException {
+    void truncatedPrefixIsReplacedBySnapshot() throws IOException {
         List<Entry> entries = following(List.of(), 200, 1, 100);
         SegmentedLog log = open(storage);
         log.append(entries);
@@ -192,7 +192,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void aSnapshotOfWhatWasReplacedSinceTrimsNothing() throws IOException {
+    void prefixTruncationWithStaleSnapshotIsIgnored() throws IOException {
         List<Entry> entries = following(List.of(), 60, 1, 100);
         SegmentedLog log = open(storage);
         log.append(entries);
@@ -205,7 +205,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void resetBeginsAnewElsewhere() throws IOException {
+    void resetRestartsLogAtSnapshotPosition() throws IOException {
         SegmentedLog log = open(storage);
         log.append(following(List.of(), 60, 1, 100));
         log.reset(new Snapshot(new LogPosition(500, 7), 1_234, FOUNDING, Payload.EMPTY));
@@ -222,7 +222,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void anIndexThatCannotBeReadIsMadeAgain() throws IOException {
+    void unreadableIndexIsRebuilt() throws IOException {
         List<Entry> entries = following(List.of(), 60, 1, 100);
         try (SegmentedLog log = open(storage)) {
             log.append(entries);
@@ -238,7 +238,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void aFailedWriteOrForceIsForGood() throws IOException {
+    void failedWriteOrFsyncFailsLogUntilReopened() throws IOException {
         for (boolean force : List.of(true, false)) {
             SimulatedStorage place = new SimulatedStorage();
             SegmentedLog log = open(place);
@@ -257,7 +257,7 @@ class SegmentedLogTest {
             assertThatThrownBy(() -> log.append(List.of())).isInstanceOf(LogFailedException.class);
             assertThat(log.read(1, 1, 100)).hasSize(1);
             log.close();
-            // The operating system still shows what the failed force left in its cache: opening makes it durable.
+            // The page cache still holds the data of the failed fsync, and opening the log makes it durable.
             LogPosition last = open(place).lastPosition();
             assertThat(last.index()).isGreaterThanOrEqualTo(force ? 2 : 1);
             place.crash(new java.util.Random(5));
@@ -266,7 +266,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void aFullDiskLosesNothingThatWasSynced() throws IOException {
+    void fullDiskLosesNoSyncedEntries() throws IOException {
         SegmentedLog log = open(storage);
         List<Entry> entries = following(List.of(), 20, 1, 100);
         log.append(entries);
@@ -281,7 +281,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void whereverTheDiskIsFullInASegmentOrBetweenTwoAllThatWasSyncedIsThereWhenThereIsRoomAgain() throws IOException {
+    void syncedEntriesSurviveDiskFullAtAnyPosition() throws IOException {
         LogSettings ahead = new LogSettings(2_000, 500, 1_000);
         for (LogSettings small : List.of(ahead, ahead.withPreallocateBytesMax(0))) {
             for (int capacity = 64; capacity < 9_000; capacity += 7) {
@@ -329,13 +329,13 @@ class SegmentedLogTest {
     }
 
     @Test
-    void aReaderThatIsOvertakenByAChangeIsTold() throws IOException {
+    void readThatRacesWithModificationThrows() throws IOException {
         interface Change {
             void of(SegmentedLog log, List<Entry> entries) throws IOException;
         }
         Change truncation = (log, entries) -> {
             log.truncateFrom(20);
-            log.append(following(entries.subList(0, 19), 41, 2, 100)); // the same places, other entries
+            log.append(following(entries.subList(0, 19), 41, 2, 100)); // different entries at the same indexes
         };
         Change reset = (log, entries) -> {
             List<Entry> before = following(List.of(), 5, 2, 100);
@@ -362,7 +362,7 @@ class SegmentedLogTest {
     }
 
     @Test
-    void readersSeeRightEntriesOrAClearExceptionWhileTheLogChanges(@TempDir Path directory) throws Exception {
+    void concurrentReadersSeeCorrectEntriesOrEntriesUnavailable(@TempDir Path directory) throws Exception {
         SegmentedLog log = open(FileStorage.in(directory), new LogSettings(20_000, 500, 4_096));
         AtomicLong published = new AtomicLong();
         AtomicLong reads = new AtomicLong();
@@ -415,7 +415,7 @@ class SegmentedLogTest {
                     assertThat(entry.index()).isEqualTo(from + i);
                     assertThat(i == 0 || found.get(i - 1).term() <= entry.term())
                             .isTrue();
-                    if (entry.payload().sizeBytes() > 0) { // each term writes its own bytes
+                    if (entry.payload().sizeBytes() > 0) { // the payload depends on the term
                         long base = java.nio.ByteBuffer.wrap(entry.payload().toByteArray())
                                 .getLong();
                         Entry expected = data(

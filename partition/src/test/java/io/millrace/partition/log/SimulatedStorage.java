@@ -18,14 +18,14 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A directory in memory that behaves as badly as a disk may. What was not forced survives a crash sector by sector, each
- * in any of the states it was in since the last force; creations and deletions that were not synced, each or not. All
- * chance comes from the {@link Random} handed to {@link #crash}.
+ * An in-memory directory that simulates worst-case disk behavior. After a crash, each unflushed sector has any one of
+ * the states it had since the last fsync, and each unsynced file creation or deletion may or may not have happened. All
+ * randomness comes from the {@link Random} passed to {@link #crash}.
  */
 public final class SimulatedStorage implements Storage {
     private static final int SECTOR_BYTES = 512;
 
-    /** What can be made to fail once. */
+    /** An operation that can be made to fail once. */
     private enum Fault {
         WRITE,
         FORCE
@@ -46,13 +46,13 @@ public final class SimulatedStorage implements Storage {
     private int writes;
     private long lastWritePosition;
 
-    /** The content of a file: as the operating system shows it, and as the disk has it. */
+    /** The contents of a file, both in the page cache and on disk. */
     private static final class Inode {
         byte[] content = new byte[0];
         int size;
         byte[] durable = new byte[0];
         int durableSize;
-        /** This byte cannot be read any more. */
+        /** The position of an unreadable byte, or -1. */
         int unreadable = -1;
 
         final TreeMap<Integer, List<byte[]>> dirtySectors = new TreeMap<>();
@@ -97,7 +97,7 @@ public final class SimulatedStorage implements Storage {
         }
 
         void crash(Random random) {
-            int fate = random.nextInt(4); // sometimes nothing reached the disk, sometimes all
+            int fate = random.nextInt(4); // 0: no write reached the disk; 1: all writes did; otherwise a random subset
             dirtySectors.forEach((sector, images) -> {
                 int survivors = images.size();
                 int chosen = fate == 0 ? 0 : fate == 1 ? survivors : random.nextInt(survivors + 1);
@@ -124,7 +124,7 @@ public final class SimulatedStorage implements Storage {
         }
     }
 
-    /** The power goes: all open files are dead, and what was not forced is subject to chance. */
+    /** Simulates a power failure. Open files become invalid, and unflushed data is lost at random. */
     public synchronized void crash(Random random) {
         generation++;
         TreeSet<String> all = new TreeSet<>(names.keySet());
@@ -144,13 +144,13 @@ public final class SimulatedStorage implements Storage {
         clearFaults();
     }
 
-    /** The process dies and the operating system lives: nothing is lost but the open files. */
+    /** Simulates a process crash. Open files become invalid, but the page cache survives. */
     public synchronized void kill() {
         generation++;
         clearFaults();
     }
 
-    /** From now on nothing fails, and the disk is large. */
+    /** Removes all injected faults and the capacity limit. */
     public synchronized void clearFaults() {
         writesUntilFault = -1;
         forcesUntilFault = -1;
@@ -158,37 +158,42 @@ public final class SimulatedStorage implements Storage {
         capacityBytes = Long.MAX_VALUE;
     }
 
-    /** The write after so many more fails, a part of it done. */
+    /** Makes one write fail halfway, after the given number of successful writes. */
     public synchronized void failWriteAfter(int writesBefore) {
         writesUntilFault = writesBefore;
     }
 
-    /** The force after so many more fails; what it should have made durable is then clean in memory and not on disk. */
+    /**
+     * Makes one fsync fail, after the given number of successful ones. Its pages are then marked clean without being on
+     * disk.
+     */
     public synchronized void failForceAfter(int forcesBefore) {
         forcesUntilFault = forcesBefore;
     }
 
-    /** After so many more operations that change something, every one fails, as if the process had been stopped there. */
+    /**
+     * Makes every modifying operation fail after the given number of them, as if the process had stopped at that point.
+     */
     public synchronized void haltAfter(int operations) {
         operationsUntilHalt = operations;
     }
 
-    /** Whether operations fail because of {@link #haltAfter}. */
+    /** Returns whether operations fail because of {@link #haltAfter}. */
     public synchronized boolean isHalted() {
         return operationsUntilHalt == 0;
     }
 
-    /** The real log in this directory, with the salts of its segments handed in: the same each time. */
+    /** Opens a real log on this storage, with deterministic segment salts. */
     public SegmentedLog openLog(LogSettings settings, OffsetReader offsets, LongSupplier salts) throws IOException {
         return SegmentedLog.open(this, settings, offsets, salts);
     }
 
-    /** Bytes in all files. */
+    /** Returns the total size of all files. */
     public synchronized long usedBytes() {
         return names.values().stream().mapToLong(inode -> inode.size).sum();
     }
 
-    /** Runs something once, in the middle of whoever reads next. */
+    /** Runs the action once, at the start of the next read. */
     public synchronized void beforeNextRead(Runnable intrusion) {
         beforeRead = intrusion;
     }
@@ -212,7 +217,7 @@ public final class SimulatedStorage implements Storage {
         Objects.requireNonNull(names.get(name)).unreadable = position;
     }
 
-    /** Cuts a file behind everybody's back. */
+    /** Truncates a file externally, both in the page cache and on disk. */
     public synchronized void cut(String name, int size) {
         Inode inode = names.get(name);
         if (inode == null) {
@@ -233,7 +238,7 @@ public final class SimulatedStorage implements Storage {
         return Arrays.copyOf(inode.content, inode.size);
     }
 
-    /** A directory with the same content, all of it durable. */
+    /** Returns a copy of this directory in which all contents are durable. */
     public synchronized SimulatedStorage copy() {
         SimulatedStorage copy = new SimulatedStorage();
         for (Map.Entry<String, Inode> file : names.entrySet()) {
@@ -330,12 +335,12 @@ public final class SimulatedStorage implements Storage {
         };
     }
 
-    /** How often files were opened and not closed again. */
+    /** Sets whether opening a file fails with "Too many open files". */
     public synchronized void tooManyOpenFiles(boolean now) {
         tooManyOpenFiles = now;
     }
 
-    /** So often. */
+    /** Returns the number of opens that failed because of {@code tooManyOpenFiles}. */
     public synchronized int refusedToOpen() {
         return refusedToOpen;
     }
@@ -418,7 +423,7 @@ public final class SimulatedStorage implements Storage {
                 halt();
                 forces++;
                 if (faultDue(Fault.FORCE)) {
-                    inode.dirtySectors.clear(); // the size is the journal's affair, and still to be written
+                    inode.dirtySectors.clear(); // the size is file system metadata and remains pending
                     throw new IOException("Input/output error");
                 }
                 inode.force();

@@ -12,9 +12,9 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
 /**
- * One core with its surroundings played by the test: member 1 of a group of {@code voters}, at a time that only
- * {@link #elapse} moves. Logs are written as the terms of their entries: {@code 1, 1, 2} is two entries of term 1, then one of
- * term 2.
+ * A test harness for a single core, which is member 1 of its group. The test plays all other members and advances the
+ * clock explicitly. Logs are given as the terms of their entries: {@code 1, 1, 2} means two entries of term 1 followed
+ * by one of term 2.
  */
 final class CoreOnBench {
     static final NodeId SELF = new NodeId(1);
@@ -49,12 +49,12 @@ final class CoreOnBench {
         return new CoreOnBench(voters, settings, new HardState(term, Optional.empty()), terms);
     }
 
-    /** Member 1 is no voter; members 2, 3 and so on are. */
+    /** Returns a harness in which member 1 is not a voter. The voters are 2, 3 and so on. */
     static CoreOnBench learner(int voters) {
         return new CoreOnBench(2, voters + 1, SETTINGS, HardState.INITIAL);
     }
 
-    /** A leader whose no-op is on all disks and committed. */
+    /** Returns a leader whose no-op is committed and on all disks. */
     static CoreOnBench settledLeader(int voters, long... terms) {
         CoreOnBench bench = leader(voters, terms);
         bench.allDurable();
@@ -68,7 +68,7 @@ final class CoreOnBench {
         return new CoreOnBench(voters, SETTINGS, hardState, terms);
     }
 
-    /** A leader of the term after that of its log's last entry; its no-op is not yet durable, nor sent to anybody. */
+    /** Returns a new leader in the term after that of its last entry. Its no-op is neither durable nor sent yet. */
     static CoreOnBench leader(int voters, long... terms) {
         return leader(voters, SETTINGS, terms);
     }
@@ -113,9 +113,9 @@ final class CoreOnBench {
         return new LogPosition(index, term);
     }
 
-    // ------------------------------------------------------------------------------------------------------- time
+    // Time
 
-    /** As it stands with this leader. */
+    /** Returns this leader's view of a peer. */
     RaftStatus.Peer statusOf(int peer) {
         return Objects.requireNonNull(core.status().peers().get(node(peer)));
     }
@@ -129,7 +129,7 @@ final class CoreOnBench {
         return elapse(Math.max(0, core.deadlineMillis() - nowMillis));
     }
 
-    /** Lets time pass without anybody looking. */
+    /** Advances the clock without stepping the core. */
     void sleep(long millis) {
         nowMillis += millis;
     }
@@ -138,7 +138,7 @@ final class CoreOnBench {
         return nowMillis;
     }
 
-    // ------------------------------------------------------------------------------------------------------ inputs
+    // Inputs
 
     Output step(Input input) {
         return core.step(nowMillis, input);
@@ -193,12 +193,12 @@ final class CoreOnBench {
         return receive(new Message.AppendRequest(node(from), SELF, term, previous, List.of(entry), commitIndex));
     }
 
-    /** What came of asking for a change. */
+    /** Requests a membership change and returns the result. */
     Answer change(MembershipChange change) {
         return step(new Input.ChangeMembership(change)).answer().orElseThrow();
     }
 
-    /** These say that they have all of the log. */
+    /** Delivers acknowledgments of the whole log from these members. */
     Output allAccepted(int... from) {
         Output last = null;
         for (int member : from) {
@@ -217,7 +217,7 @@ final class CoreOnBench {
                 IntStream.of(payloadSizesBytes).mapToObj(CoreOnBench::payload).toList()));
     }
 
-    /** All that was appended is on disk. */
+    /** Reports the whole log as durable. */
     Output allDurable() {
         return step(new Input.Durable(core.logEpoch(), core.status().lastPosition()));
     }
@@ -226,7 +226,7 @@ final class CoreOnBench {
         return step(new Input.Durable(epoch, position));
     }
 
-    /** What was asked for is read and sent, up to this entry. */
+    /** Reports that the requested entries were sent up to {@code lastIndex}. */
     Output sent(Output.Replicate asked, long lastIndex, int sizeBytes) {
         return step(new Input.Sent(asked.to(), asked.term(), asked.firstIndex(), lastIndex, sizeBytes));
     }
@@ -247,7 +247,7 @@ final class CoreOnBench {
         return core.status().role();
     }
 
-    /** What the leader knows of this member. */
+    /** Returns this leader's view of a peer. */
     RaftStatus.Peer peer(int id) {
         return Objects.requireNonNull(core.status().peers().get(node(id)));
     }
@@ -259,18 +259,18 @@ final class CoreOnBench {
                 .toList();
     }
 
-    /** The only message. */
+    /** Returns the only message in the output. */
     static Message reply(Output output) {
         assertThat(output.messages()).hasSize(1);
         return output.messages().get(0);
     }
 
-    /** What is asked to be read for this member. */
+    /** Returns the replication request for the given member. */
     static Output.Replicate askedFor(Output output, int to) {
         return output.replicate().stream()
                 .filter(asked -> asked.to().equals(node(to)))
                 .findFirst()
-                .orElseThrow(() -> new AssertionError("nothing to be sent to " + to + " in " + output));
+                .orElseThrow(() -> new AssertionError("no replication request for " + to + " in " + output));
     }
 
     static Optional<Output.Replicate> maybeAskedFor(Output output, int to) {

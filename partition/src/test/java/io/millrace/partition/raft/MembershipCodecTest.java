@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 class MembershipCodecTest {
     @Property
-    void whatIsReadIsWhatWasWritten(
+    void membershipRoundTrips(
             @ForAll @Size(max = 9) List<Integer> nodes, @ForAll List<Standing> standings, @ForAll List<Long> lives) {
         TreeMap<NodeId, Member> members = new TreeMap<>();
         members.put(new NodeId(1), new Member(Standing.VOTER, 0));
@@ -30,7 +30,7 @@ class MembershipCodecTest {
     }
 
     @Test
-    void everythingElseIsRefused() {
+    void rejectsInvalidEncodings() {
         byte[] good = MembershipCodec.encode(CoreOnBench.voters(1, 2)).toByteArray();
         byte[] newer = good.clone();
         newer[0] = 2;

@@ -2,11 +2,14 @@ package io.millrace.partition.raft;
 
 import java.util.Random;
 
-/** For the simulator's planted bugs: cores that go by other rules. */
+/** Creates cores with deliberately broken rules, for the simulator's planted bugs. */
 public final class PlantedRules {
     private PlantedRules() {}
 
-    /** Begins changes of the membership before an entry of its own term is committed (§4.1 as it was printed in 2014). */
+    /**
+     * Returns a core that starts membership changes before committing an entry in its term, as in the original §4.1 of
+     * 2014.
+     */
     public static RaftCore changingTooEarly(
             NodeId self,
             Configuration atStart,

@@ -7,12 +7,12 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import org.junit.jupiter.api.Test;
 
-/** What a leader believes of a member, under any sequence of answers, late and doubled ones included. */
+/** Tests of {@code Progress} under arbitrary sequences of responses, including late and duplicated ones. */
 class ProgressTest {
     private static final RaftSettings SETTINGS = new RaftSettings(100, 500, 1_000, 10, 100, 250, 3);
 
     @Property(tries = 1_000)
-    void theNextEntryIsAfterWhatMatchesTheMatchGoesBackOnlyForWhoInsistsAndTheWindowHolds(@ForAll long seed) {
+    void indexesAndInflightWindowStayConsistent(@ForAll long seed) {
         SplittableRandom random = new SplittableRandom(seed);
         long lastIndex = 40;
         Progress progress = new Progress(0, 1 + random.nextLong(lastIndex), 0);
@@ -49,9 +49,12 @@ class ProgressTest {
         }
     }
 
-    /** Each heartbeat let a MiB go again to a broker that had just been killed, for each partition: hundreds of them waited in the leader's heap. */
+    /**
+     * Regression test: each heartbeat used to resend 1 MiB per partition to a killed broker, and hundreds of these
+     * messages piled up in the leader's heap.
+     */
     @Test
-    void whoIsSilentIsProbedWithEntriesOnce() {
+    void silentFollowerIsProbedWithEntriesOnlyOnce() {
         Progress progress = new Progress(0, 5, 0);
         progress.readStarted();
         progress.readFinished(5, 9, 100);
@@ -64,7 +67,7 @@ class ProgressTest {
     }
 
     @Property(tries = 300)
-    void whateverWasLostAHeartbeatAndItsAnswerGetThingsGoingAgain(@ForAll long seed) {
+    void heartbeatResponseResumesReplicationAfterAnyLoss(@ForAll long seed) {
         SplittableRandom random = new SplittableRandom(seed);
         long lastIndex = 40;
         Progress progress = new Progress(0, 1 + random.nextLong(lastIndex), 0);

@@ -12,11 +12,11 @@ import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.LongRange;
 import net.jqwik.api.constraints.Size;
 
-/** Arithmetic of majorities, against counting. */
+/** Compares the majority calculations with direct counting. */
 class QuorumTest {
 
     @Property
-    void aMajorityHasReachedTheValueAndNoMajorityALargerOne(
+    void returnsLargestValueReachedByMajority(
             @ForAll @Size(min = 1, max = 9) List<@LongRange(min = 0, max = 20) Long> reached) {
         TreeMap<NodeId, Long> byNode = new TreeMap<>();
         for (int i = 0; i < reached.size(); i++) {
@@ -28,7 +28,7 @@ class QuorumTest {
     }
 
     @Property
-    void twoMajoritiesShareAMember(
+    void anyTwoMajoritiesOverlap(
             @ForAll @IntRange(min = 1, max = 9) int size,
             @ForAll List<@IntRange(min = 0, max = 12) Integer> some,
             @ForAll List<@IntRange(min = 0, max = 12) Integer> others) {

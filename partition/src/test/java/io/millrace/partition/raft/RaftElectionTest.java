@@ -17,14 +17,14 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** Terms, elections and votes, in the order of the dissertation. */
+/** Tests of terms, elections and votes, in the order of the dissertation. */
 class RaftElectionTest {
 
     @Nested
     @DisplayName("§3.3, terms")
     class Terms {
         @Test
-        void aMessageOfALaterTermMakesAFollowerOfThatTermAndIsDurableFirst() {
+        void messageWithLaterTermCausesStepDownAndPersistsTerm() {
             CoreOnBench bench = leader(3, 1);
             Output output = bench.receive(new Message.AppendRejected(node(2), SELF, 9, 1, LogPosition.ZERO));
             assertThat(output.hardState()).contains(new HardState(9, Optional.empty()));
@@ -32,7 +32,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aRequestOfAnEarlierTermIsAnsweredWithTheLaterOne() {
+        void requestWithStaleTermIsRejectedWithCurrentTerm() {
             CoreOnBench bench = follower(3, 1, 5);
             Output output = bench.receiveAppend(2, 4, at(1, 1), 1, 4);
             assertThat(reply(output)).isInstanceOf(Message.AppendRejected.class);
@@ -41,7 +41,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void anAnswerOfAnEarlierTermIsIgnored() {
+        void responseWithStaleTermIsIgnored() {
             CoreOnBench bench = leader(3, 1);
             bench.allDurable();
             Output output = bench.receive(new Message.AppendAccepted(node(2), SELF, 1, 2));
@@ -49,20 +49,20 @@ class RaftElectionTest {
         }
 
         @Test
-        void aLogOfALaterTermThanTheJournalKnowsIsRefused() {
+        void rejectsLogWithLaterTermThanHardState() {
             assertThatThrownBy(() -> restarted(3, new HardState(1, Optional.empty()), 1, 2))
                     .hasMessageContaining("the journal was lost");
         }
 
         @Test
-        void twoLeadersOfOneTermStopTheMember() {
+        void twoLeadersInOneTermStopMember() {
             CoreOnBench bench = leader(3, 1);
             assertThatThrownBy(() -> bench.receiveAppend(2, 2, at(1, 1), 0)).hasMessageContaining("two leaders");
         }
     }
 
     @Nested
-    @DisplayName("A leader that is silent, and one whose process has ended")
+    @DisplayName("silent leaders and leaders whose process has ended")
     class Patience {
         private CoreOnBench followerOf2() {
             CoreOnBench bench = follower(3, SETTINGS.withPatienceMillis(2_000), 1);
@@ -76,19 +76,19 @@ class RaftElectionTest {
         }
 
         @Test
-        void aLeaderThatIsKnownIsWaitedForLongerAndNobodyElseIsVotedFor() {
+        void followerWaitsLongerForKnownLeaderAndRejectsPreVotes() {
             CoreOnBench bench = followerOf2();
             assertThat(bench.core.deadlineMillis() - bench.nowMillis()).isBetween(2_500L, 3_000L);
             bench.elapse(2_400);
             assertThat(wouldVoteFor3(bench)).isFalse();
             bench.timeOut();
             assertThat(bench.core.deadlineMillis() - bench.nowMillis())
-                    .as("nobody is known whom it could wait for")
+                    .as("the normal timeout applies when no leader is known")
                     .isBetween(500L, 1_000L);
         }
 
         @Test
-        void oneWhoseProcessHasEndedIsReplacedAtOnce() {
+        void unreachableLeaderIsReplacedWithoutExtraWait() {
             CoreOnBench bench = followerOf2();
             bench.step(new Input.PeerUnreachable(node(2)));
             assertThat(bench.core.deadlineMillis() - bench.nowMillis()).isLessThanOrEqualTo(500L);
@@ -96,14 +96,14 @@ class RaftElectionTest {
         }
 
         @Test
-        void theEndOfAnotherFollowerChangesNothing() {
+        void unreachableFollowerDoesNotAffectElectionTimer() {
             CoreOnBench bench = followerOf2();
             bench.step(new Input.PeerUnreachable(node(3)));
             assertThat(bench.core.deadlineMillis() - bench.nowMillis()).isBetween(2_500L, 3_000L);
         }
 
         @Test
-        void aLeaderThatIsHeardAfterAllIsFollowedAsBefore() {
+        void messageFromUnreachableLeaderRestoresNormalTimeout() {
             CoreOnBench bench = followerOf2();
             bench.step(new Input.PeerUnreachable(node(2)));
             bench.receiveAppend(2, 2, at(1, 1), 0);
@@ -112,7 +112,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void whoIsWokenByOthersDoesNotTakeTheirWordForTheLeaders() {
+        void followerWokenByPreVoteWaitsOneElectionTimeoutForLeader() {
             CoreOnBench bench = followerOf2();
             bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
             bench.sleep(60_000);
@@ -123,7 +123,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void whoHearsThatItsLeaderIsDeposedWaitsNoLongerThanUsual() {
+        void followerUsesNormalTimeoutAfterLeaderIsDeposed() {
             CoreOnBench bench = followerOf2();
             bench.receive(new Message.VoteRequest(node(3), SELF, 3, LogPosition.ZERO, true));
             assertThat(bench.core.leader()).isEmpty();
@@ -131,7 +131,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aLeaderThatEndsTellsAllAndTheyWaitNoLonger() {
+        void resigningLeaderNotifiesFollowersWhichStopWaiting() {
             CoreOnBench bench = leader(3, 1);
             Output output = bench.step(new Input.Resign());
             assertThat(output.messages())
@@ -145,7 +145,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void theEndOfAnEarlierLeaderChangesNothing() {
+        void resignationFromEarlierTermIsIgnored() {
             CoreOnBench bench = followerOf2();
             bench.receive(new Message.Resigned(node(2), SELF, 1));
             assertThat(bench.core.deadlineMillis() - bench.nowMillis()).isBetween(2_500L, 3_000L);
@@ -156,14 +156,14 @@ class RaftElectionTest {
     @DisplayName("§3.4, leader election")
     class Elections {
         @Test
-        void aMemberStartsAsAFollowerAndWaitsARandomTimeBetweenTheElectionTimeouts() {
+        void memberStartsAsFollowerWithRandomizedElectionTimeout() {
             CoreOnBench bench = follower(3);
             assertThat(bench.role()).isEqualTo(Role.FOLLOWER);
             assertThat(bench.core.deadlineMillis() - bench.nowMillis()).isBetween(500L, 1_000L);
         }
 
         @Test
-        void afterACampaignInVainTheNextWaitIsLongerUntilThereIsALeader() {
+        void electionTimeoutBacksOffUntilLeaderIsKnown() {
             CoreOnBench bench = follower(3);
             for (long factor : new long[] {1, 2, 4, 4}) {
                 bench.timeOut();
@@ -176,7 +176,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aHeartbeatPutsTheElectionOff() {
+        void heartbeatResetsElectionTimer() {
             CoreOnBench bench = follower(3);
             for (int i = 0; i < 30; i++) {
                 bench.receiveAppend(2, 1, LogPosition.ZERO, 0);
@@ -187,7 +187,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aCandidateVotesForItselfInANewTermAndAsksTheOthersOnceThatIsDurable() {
+        void candidatePersistsOwnVoteInNewTermAndRequestsVotes() {
             CoreOnBench bench = follower(3, 1);
             bench.timeOut();
             Output output = bench.receivePreVote(2);
@@ -199,7 +199,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aMajorityOfVotesMakesALeader() {
+        void majorityOfVotesElectsLeader() {
             CoreOnBench bench = follower(5);
             bench.timeOut();
             bench.receivePreVote(2);
@@ -211,7 +211,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void oneVoteReceivedTwiceIsOneVote() {
+        void duplicateVoteCountsOnce() {
             CoreOnBench bench = follower(5);
             bench.timeOut();
             bench.receivePreVote(2);
@@ -224,7 +224,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void votesOfAnEarlierElectionDoNotCount() {
+        void votesFromEarlierElectionDoNotCount() {
             CoreOnBench bench = follower(5);
             bench.timeOut();
             bench.receivePreVote(2);
@@ -240,7 +240,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void whoIsNoVoterGivesNoVoteThatCounts() {
+        void voteFromNonVoterDoesNotCount() {
             CoreOnBench bench = follower(3);
             bench.timeOut();
             bench.receivePreVote(9);
@@ -248,21 +248,21 @@ class RaftElectionTest {
         }
 
         @Test
-        void nobodyVotesTwiceInOneTerm() {
+        void memberVotesOnlyOncePerTerm() {
             CoreOnBench bench = follower(3, 1);
             assertThat(granted(bench.receiveVoteRequest(2, 2, at(1, 1)))).isTrue();
             assertThat(granted(bench.receiveVoteRequest(3, 2, at(5, 1)))).isFalse();
         }
 
         @Test
-        void norAfterARestart() {
+        void memberVotesOnlyOncePerTermAcrossRestart() {
             CoreOnBench bench = restarted(3, new HardState(2, Optional.of(node(2))), 1);
             assertThat(granted(bench.receiveVoteRequest(3, 2, at(5, 1)))).isFalse();
             assertThat(granted(bench.receiveVoteRequest(2, 2, at(5, 1)))).isTrue();
         }
 
         @Test
-        void aVoteIsDurableBeforeItIsGivenAndGivenAgainWhenAskedAgain() {
+        void voteIsPersistedAndRepeatedForSameCandidate() {
             CoreOnBench bench = follower(3, 1);
             assertThat(bench.receiveVoteRequest(2, 2, at(1, 1)).hardState())
                     .contains(new HardState(2, Optional.of(node(2))));
@@ -272,7 +272,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aCandidateThatHearsOfALeaderOfItsTermFollowsIt() {
+        void candidateFollowsLeaderOfItsTerm() {
             CoreOnBench bench = follower(3, 1);
             bench.timeOut();
             bench.receivePreVote(2);
@@ -282,7 +282,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aCandidateThatHearsNothingTriesAgainInALaterTerm() {
+        void candidateRetriesInLaterTermAfterTimeout() {
             CoreOnBench bench = follower(3, 1);
             bench.timeOut();
             bench.receivePreVote(2);
@@ -297,7 +297,7 @@ class RaftElectionTest {
     @DisplayName("§3.6.1, election restriction")
     class UpToDate {
         @Test
-        void aVoteGoesToALogThatEndsInALaterTermOrIsAtLeastAsLong() {
+        void grantsVoteToLogThatIsAtLeastAsUpToDate() {
             assertThat(granted(follower(3, 1, 2).receiveVoteRequest(2, 3, at(2, 2))))
                     .isTrue();
             assertThat(granted(follower(3, 1, 2).receiveVoteRequest(2, 4, at(3, 2))))
@@ -307,7 +307,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aShorterLogOrOneThatEndsInAnEarlierTermGetsNone() {
+        void rejectsVoteForShorterLogOrEarlierLastTerm() {
             assertThat(granted(follower(3, 1, 2).receiveVoteRequest(2, 3, at(1, 2))))
                     .isFalse();
             assertThat(granted(follower(3, 1, 2).receiveVoteRequest(2, 3, at(9, 1))))
@@ -315,7 +315,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aRefusedCandidateDoesNotPutOffTheVotersOwnElection() {
+        void rejectedVoteRequestDoesNotResetElectionTimer() {
             CoreOnBench bench = follower(3, 1, 2);
             long deadlineMillis = bench.core.deadlineMillis();
             bench.sleep(200);
@@ -327,10 +327,10 @@ class RaftElectionTest {
     }
 
     @Nested
-    @DisplayName("§4.2.3 and §6.2, members that disturb, and leaders cut off")
+    @DisplayName("§4.2.3 and §6.2, disruptive members and partitioned leaders")
     class LiveLeaders {
         @Test
-        void whoHearsALeaderIgnoresCandidates() {
+        void followerWithLiveLeaderIgnoresVoteRequests() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 0);
             bench.sleep(400);
@@ -340,7 +340,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void andVotesOnceTheLeaderHasBeenSilentForAnElectionTimeout() {
+        void followerVotesAfterLeaderIsSilentForElectionTimeout() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 0);
             bench.sleep(500);
@@ -348,7 +348,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aLeaderThatHearsFromNoMajorityForAnElectionTimeoutStepsDown() {
+        void leaderStepsDownWithoutQuorum() {
             CoreOnBench bench = leader(5, 1);
             bench.elapse(900);
             bench.receiveAccepted(2, 1);
@@ -359,7 +359,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void itWaitsForThemLongerIfToldTo() {
+        void leaderSilenceTimeoutDelaysStepDown() {
             CoreOnBench bench = leader(5, SETTINGS.withPatienceMillis(2_000), 1);
             bench.elapse(2_900);
             assertThat(bench.role()).isEqualTo(Role.LEADER);
@@ -368,7 +368,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aLeaderThatHearsFromAMajorityStays() {
+        void leaderWithQuorumStaysLeader() {
             CoreOnBench bench = leader(5, 1);
             for (int i = 0; i < 50; i++) {
                 bench.elapse(100);
@@ -383,7 +383,7 @@ class RaftElectionTest {
     @DisplayName("§6.4, a new leader")
     class NewLeader {
         @Test
-        void appendsANoOpAndHasItSentToAll() {
+        void appendsNoOpAndReplicatesItToAllFollowers() {
             CoreOnBench bench = follower(3, 1);
             bench.timeOut();
             bench.receivePreVote(2);
@@ -395,7 +395,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void sendsHeartbeatsAtOnceAndThenEveryHeartbeatInterval() {
+        void sendsHeartbeatsImmediatelyAndThenPeriodically() {
             CoreOnBench bench = leader(3, 1);
             assertThat(bench.core.deadlineMillis()).isEqualTo(bench.nowMillis());
             assertThat(messages(bench.timeOut(), Message.AppendRequest.class)).hasSize(2);
@@ -408,7 +408,7 @@ class RaftElectionTest {
     @DisplayName("§9.6, pre-vote")
     class PreVote {
         @Test
-        void aFollowerThatTimesOutAsksFirstAndChangesNoTerm() {
+        void timedOutFollowerSendsPreVotesWithoutChangingTerm() {
             CoreOnBench bench = follower(3, 1);
             Output output = bench.timeOut();
             assertThat(output.hardState()).isEmpty();
@@ -419,7 +419,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void whoIsToldToLeadAsksOthersThatMayOnlyBeStartingAgainSoon() {
+        void requestedCampaignRetriesPreVoteQuickly() {
             CoreOnBench bench = follower(3);
             bench.step(new Input.Campaign());
             for (int intervals : new int[] {1, 2, 4}) {
@@ -434,7 +434,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void andHurriesNoMoreWhenTheyHaveAnswered() {
+        void fastRetriesStopAfterPreVoteSucceeds() {
             CoreOnBench bench = follower(3);
             bench.step(new Input.Campaign());
             bench.receive(new Message.PreVoteResponse(node(2), SELF, 1, true));
@@ -446,7 +446,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void whoWouldVoteSaysSoAndRemembersNothing() {
+        void grantingPreVotePersistsNothing() {
             CoreOnBench bench = follower(3, 1);
             Output output = bench.receivePreVoteRequest(2, 2, at(1, 1));
             assertThat(reply(output)).isEqualTo(new Message.PreVoteResponse(SELF, node(2), 2, true));
@@ -456,7 +456,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void whoHearsALeaderWouldNot() {
+        void memberWithLiveLeaderRejectsPreVote() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 0);
             assertThat(reply(bench.receivePreVoteRequest(3, 2, at(1, 1))))
@@ -466,7 +466,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void norWhoHasALaterLogOrTerm() {
+        void memberWithLaterLogOrTermRejectsPreVote() {
             assertThat(reply(follower(3, 1, 1).receivePreVoteRequest(2, 2, at(1, 1))))
                     .isEqualTo(new Message.PreVoteResponse(SELF, node(2), 1, false));
             assertThat(reply(follower(3, 1, 5).receivePreVoteRequest(2, 5, at(9, 5))))
@@ -474,7 +474,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aRefusalTellsOfALaterTerm() {
+        void preVoteRejectionPropagatesLaterTerm() {
             CoreOnBench bench = follower(3, 1);
             bench.timeOut();
             Output output = bench.receive(new Message.PreVoteResponse(node(2), SELF, 6, false));
@@ -483,7 +483,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void aPreCandidateThatVotesForAnotherGivesItsOwnUp() {
+        void preCandidateThatGrantsVoteBecomesFollower() {
             CoreOnBench bench = follower(3, 1);
             bench.timeOut();
             assertThat(granted(bench.receiveVoteRequest(2, 1, at(1, 1)))).isTrue();
@@ -491,7 +491,7 @@ class RaftElectionTest {
         }
 
         @Test
-        void consentToAnEarlierQuestionDoesNotCount() {
+        void stalePreVoteDoesNotCount() {
             CoreOnBench bench = follower(3, 1);
             bench.timeOut();
             Message late = new Message.PreVoteResponse(node(2), SELF, 2, true);
@@ -503,10 +503,10 @@ class RaftElectionTest {
     }
 
     @Nested
-    @DisplayName("a group of one")
+    @DisplayName("a single-member group")
     class SingleMember {
         @Test
-        void electsItselfAtOnceAndCommitsWhatItsOwnDiskHas() {
+        void electsItselfImmediatelyAndCommitsDurableEntries() {
             CoreOnBench bench = follower(1, 1);
             assertThat(bench.core.deadlineMillis()).isEqualTo(bench.nowMillis());
             Output elected = bench.elapse(0);

@@ -19,25 +19,25 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** What a leader appends, sends, and counts. */
+/** Tests of how a leader appends, replicates and commits entries. */
 class RaftLeadershipTest {
     private static final RaftSettings SMALL_WINDOW = new RaftSettings(100, 500, 1_000, 10, 1_000, 2_000, 3);
 
     @Test
-    void aNewLeaderHasHeardOfNobodyUntilSomebodyAnswersIt() {
+    void newLeaderHasNoResponseTimeUntilFollowerResponds() {
         CoreOnBench bench = leader(3, 1);
         bench.elapse(50);
         bench.receiveAccepted(3, 1);
-        assertThat(bench.statusOf(2).silentMillis()).isEmpty();
-        assertThat(bench.statusOf(2).awaitedMillis()).isEqualTo(50);
-        assertThat(bench.statusOf(3).silentMillis()).hasValue(0);
+        assertThat(bench.statusOf(2).sinceLastResponseMillis()).isEmpty();
+        assertThat(bench.statusOf(2).responseWaitMillis()).isEqualTo(50);
+        assertThat(bench.statusOf(3).sinceLastResponseMillis()).hasValue(0);
     }
 
     @Nested
     @DisplayName("§3.5, proposals")
     class Proposals {
         @Test
-        void eachPayloadBecomesAnEntryAndGoesToDiskAndToTheOthersAtOnce() {
+        void eachPayloadIsAppendedAsOneEntry() {
             CoreOnBench bench = leader(3, 1);
             bench.receiveAccepted(2, 1);
             Output output = bench.propose(10, 20);
@@ -46,7 +46,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void whoDoesNotLeadInThatTermMustNotBeAsked() {
+        void proposalRequiresLeadershipInThatTerm() {
             assertThatThrownBy(() -> follower(3, 1).propose(1))
                     .hasMessageContaining("proposed in term 1 to a FOLLOWER");
             assertThatThrownBy(() -> leader(3, 1).step(new Input.Propose(1, List.of())))
@@ -54,7 +54,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void entriesThatWereReadForAnEarlierTermMustNotBeSent() {
+        void entriesReadInEarlierTermMustNotBeSent() {
             CoreOnBench bench = leader(3, 1);
             Output.Replicate asked = new Output.Replicate(node(2), 2, at(1, 1), 2, 2, 1_000);
             bench.receiveAppend(3, 3, at(1, 1), 0, 3);
@@ -67,7 +67,7 @@ class RaftLeadershipTest {
     @DisplayName("§3.6, commitment")
     class Commitment {
         @Test
-        void anEntryIsCommittedWhenAMajorityHasItOnDisk() {
+        void entryIsCommittedWhenMajorityHasItOnDisk() {
             CoreOnBench bench = leader(5, 1);
             bench.allDurable();
             assertThat(bench.receiveAccepted(2, 2).committed()).isEmpty();
@@ -75,7 +75,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void theLeadersOwnDiskCountsLikeAnyOther() {
+        void leaderDiskCountsLikeAnyOther() {
             CoreOnBench bench = leader(3, 1);
             assertThat(bench.receiveAccepted(2, 2).committed()).isEmpty();
             assertThat(bench.allDurable().committed()).hasValue(2);
@@ -86,19 +86,19 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void anEntryOfAnEarlierTermIsNotCommittedByCountingFigure3Point7() {
-            // (c) of the figure: entry 2 of term 2 is on a majority, and the leader of term 5 may still replace it.
+        void entryFromEarlierTermIsNotCommittedByCountingReplicas() {
+            // Figure 3.7 (c): entry 2 of term 2 is on a majority, but the leader of term 5 could still overwrite it.
             CoreOnBench bench = leader(5, 1, 2);
             bench.receiveAccepted(2, 2);
             assertThat(bench.receiveAccepted(3, 2).committed()).isEmpty();
-            // (e): with an entry of the leader's own term on a majority, nobody can.
+            // Figure 3.7 (e): once an entry of the leader's own term is on a majority, no leader can overwrite it.
             bench.allDurable();
             bench.receiveAccepted(2, 3);
             assertThat(bench.receiveAccepted(3, 3).committed()).hasValue(3);
         }
 
         @Test
-        void answersThatOvertakeEachOtherDoNotTakeBackWhatWasCounted() {
+        void reorderedResponsesDoNotLowerMatchIndex() {
             CoreOnBench bench = leader(3, 1);
             bench.propose(1, 1);
             bench.allDurable();
@@ -108,7 +108,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void learnersReceiveTheLogAndCountForNothing() {
+        void learnersReceiveEntriesButDoNotCountForCommit() {
             CoreOnBench bench = withLearners7And8();
             bench.propose(1);
             assertThat(messages(bench.elapse(100), Message.AppendRequest.class))
@@ -120,7 +120,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void learnersWhoWentReceiveNothingMore() {
+        void removedLearnerReceivesNoMoreMessages() {
             CoreOnBench bench = withLearners7And8();
             bench.step(new Input.Members(Set.of(), Set.of(node(8))));
             bench.allDurable();
@@ -130,7 +130,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void aLeaderThatOnlyLearnersAnswerHasLostItsQuorum() {
+        void leaderStepsDownIfOnlyLearnersRespond() {
             CoreOnBench bench = withLearners7And8();
             for (int i = 0; i < 16; i++) {
                 bench.elapse(100);
@@ -140,7 +140,10 @@ class RaftLeadershipTest {
             assertThat(bench.role()).isEqualTo(Role.FOLLOWER);
         }
 
-        /** Their two entries, 3 and 4, are on all disks; everybody was heard just now. */
+        /**
+         * Returns a leader with two learners. Their configuration entries 3 and 4 are on all disks, and all members
+         * have just responded.
+         */
         private CoreOnBench withLearners7And8() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.step(new Input.Members(Set.of(), Set.of(node(7), node(8))));
@@ -155,24 +158,24 @@ class RaftLeadershipTest {
     }
 
     @Nested
-    @DisplayName("§3.5, looking for where the logs agree")
+    @DisplayName("§3.5, finding the matching position")
     class BackOff {
         @Test
-        void aLeaderSkipsAWholeTermThatConflicts() {
+        void leaderSkipsWholeConflictingTerm() {
             CoreOnBench bench = leader(3, 1, 1, 4, 4, 5, 5);
             Output output = bench.receiveRejected(2, 6, at(4, 2));
             assertThat(askedFor(answerRead(bench, output), 2).previous()).isEqualTo(at(2, 1));
         }
 
         @Test
-        void andAWholeTermThatOnlyTheFollowerHas() {
+        void leaderResumesAtMatchingHint() {
             CoreOnBench bench = leader(3, 1, 1, 4, 4, 5, 5);
             Output output = bench.receiveRejected(2, 6, at(3, 4));
             assertThat(askedFor(answerRead(bench, output), 2).previous()).isEqualTo(at(3, 4));
         }
 
         @Test
-        void aRejectionOfAnOlderQuestionChangesNothing() {
+        void rejectionOfEarlierProbeIsIgnored() {
             CoreOnBench bench = leader(3, 1, 1, 1, 1);
             bench.receiveRejected(2, 4, at(2, 1));
             bench.receiveRejected(2, 4, at(1, 1));
@@ -180,7 +183,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void norDoesOneOfWhatIsKnownToMatch() {
+        void rejectionBelowMatchIndexIsIgnored() {
             CoreOnBench bench = leader(3, 1, 1, 1, 1);
             bench.receiveAccepted(2, 4);
             bench.receiveRejected(2, 3, at(1, 1));
@@ -188,7 +191,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void untilAnAnswerComesOneMessageIsSentAndThenOnlyHeartbeats() {
+        void probingSendsOneAppendAndThenOnlyHeartbeats() {
             CoreOnBench bench = leader(3, 1);
             Output again = bench.sent(firstRead(2), 2, 0);
             assertThat(maybeAskedFor(again, 2)).isEmpty();
@@ -206,7 +209,7 @@ class RaftLeadershipTest {
     @DisplayName("§10.2.1, pipelining")
     class Pipelining {
         @Test
-        void onceTheLogsAgreeEntriesAreSentAheadOfTheAnswers() {
+        void entriesArePipelinedOnceLogsMatch() {
             CoreOnBench bench = replicating(SETTINGS);
             Output.Replicate first = askedFor(bench.propose(10), 2);
             assertThat(maybeAskedFor(bench.propose(10), 2))
@@ -218,7 +221,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void withNoMoreMessagesUnansweredThanTheWindowAllows() {
+        void inflightMessagesAreLimited() {
             CoreOnBench bench = replicating(SMALL_WINDOW);
             for (int i = 0; i < 3; i++) {
                 bench.sent(askedFor(bench.propose(10), 2), 3 + i, 10);
@@ -228,7 +231,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void norMoreBytes() {
+        void inflightBytesAreLimited() {
             CoreOnBench bench = replicating(SMALL_WINDOW);
             bench.sent(askedFor(bench.propose(1_200), 2), 3, 1_200);
             bench.sent(askedFor(bench.propose(1_200), 2), 4, 1_200);
@@ -238,7 +241,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void aLostMessageIsNoticedAtTheNextHeartbeatAndAllAfterItSentAgain() {
+        void lostAppendIsDetectedByHeartbeatAndResent() {
             CoreOnBench bench = replicating(SETTINGS);
             bench.sent(askedFor(bench.propose(10), 2), 3, 10);
             Message.AppendRequest heartbeat = messages(bench.elapse(100), Message.AppendRequest.class).stream()
@@ -251,7 +254,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void aReadThatFailedIsAskedForAgainAtTheNextHeartbeat() {
+        void failedReadIsRetriedAtNextHeartbeat() {
             CoreOnBench bench = replicating(SETTINGS);
             Output.Replicate asked = askedFor(bench.propose(10), 2);
             assertThat(maybeAskedFor(bench.sent(asked, asked.firstIndex() - 1, 0), 2))
@@ -268,10 +271,10 @@ class RaftLeadershipTest {
     }
 
     @Nested
-    @DisplayName("heartbeats, and news of the commit index")
+    @DisplayName("heartbeats and commit index updates")
     class Heartbeats {
         @Test
-        void entriesAreHeartbeatsToo() {
+        void entriesCountAsHeartbeats() {
             CoreOnBench bench = quiet();
             bench.elapse(60);
             bench.receiveAccepted(2, 2);
@@ -282,7 +285,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void aFollowerThatIsSilentBecauseOfItsDiskGetsHeartbeatsBesideTheEntriesAndAnswersThem() {
+        void followerWithStalledDiskGetsHeartbeatsAlongsideEntries() {
             CoreOnBench bench = quiet();
             int heartbeats = 0;
             for (int i = 0; i < 25; i++) {
@@ -292,7 +295,7 @@ class RaftLeadershipTest {
                 for (Message message : bench.elapse(50).messages()) {
                     if (message.to().equals(node(2))) {
                         heartbeats++;
-                        bench.receiveAccepted(2, 2); // of what it had before its disk stalled
+                        bench.receiveAccepted(2, 2); // acknowledges what it had before its disk stalled
                     }
                 }
             }
@@ -301,7 +304,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void followersHearOfANewCommitIndexAfterTheCommitNoticeIfNoEntriesTellThem() {
+        void commitIndexIsSentAfterCommitNoticeDelay() {
             CoreOnBench bench = quiet();
             bench.propose(1);
             bench.allDurable();
@@ -314,7 +317,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void andFurtherCommitsDoNotPutTheNewsOff() {
+        void laterCommitsDoNotPostponeCommitNotice() {
             CoreOnBench bench = quiet();
             for (int i = 0; i < 3; i++) {
                 bench.propose(1);
@@ -326,7 +329,7 @@ class RaftLeadershipTest {
         }
 
         @Test
-        void withoutADelayTheNewsLeaveAtOnce() {
+        void commitIndexIsSentImmediatelyWithoutDelay() {
             CoreOnBench bench = leader(3, SETTINGS.withCommitNoticeMillis(0), 1);
             bench.timeOut();
             bench.allDurable();
@@ -336,7 +339,9 @@ class RaftLeadershipTest {
         }
     }
 
-    /** What a leader asked for when it was elected with one entry, or {@code noOpIndex - 1} entries, in its log. */
+    /**
+     * Returns the first replication request of a leader that was elected with {@code noOpIndex - 1} entries in its log.
+     */
     private static Output.Replicate firstRead(long noOpIndex) {
         return firstRead(2, noOpIndex);
     }
@@ -347,7 +352,7 @@ class RaftLeadershipTest {
                 node(to), term, at(noOpIndex - 1, term - 1), noOpIndex, noOpIndex, SETTINGS.appendBytesMax());
     }
 
-    /** A leader whose no-op everybody has, knows to be committed, and acknowledged just now. */
+    /** Returns a leader whose followers all have its no-op, know that it is committed, and have just responded. */
     private static CoreOnBench quiet() {
         CoreOnBench bench = leader(3, SETTINGS, 1);
         bench.sent(firstRead(2), 2, 0);

@@ -17,52 +17,52 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** What a follower does with AppendEntries. */
+/** Tests of how a follower handles AppendEntries. */
 class RaftLogReplicationTest {
 
     @Nested
     @DisplayName("§3.5, the log matching check")
     class LogMatching {
         @Test
-        void entriesThatFollowWhatIsThereAreAppended() {
+        void matchingEntriesAreAppended() {
             Output output = follower(3, 1).receiveAppend(2, 2, at(1, 1), 0, 2, 2);
             assertThat(output.append()).containsExactly(entry(2, 2), entry(3, 2));
             assertThat(output.truncateFrom()).isEmpty();
         }
 
         @Test
-        void entriesAfterAGapAreRejectedWithTheEndOfTheLog() {
+        void entriesAfterGapAreRejectedWithLastPosition() {
             Output output = follower(3, 1, 1).receiveAppend(2, 1, at(7, 1), 0, 1);
             assertThat(reply(output)).isEqualTo(new Message.AppendRejected(SELF, node(2), 1, 7, at(2, 1)));
             assertThat(output.append()).isEmpty();
         }
 
         @Test
-        void entriesAfterAnotherTermAreRejectedWithTheEndOfTheLastTermThatMayAgree() {
-            // The leader asks about term 2 at 6; nothing of terms 3 and 4 can agree with that.
+        void termConflictIsRejectedWithLastPossibleMatch() {
+            // The leader expects term 2 at index 6, so no entry of term 3 or 4 can match.
             Output output = follower(3, 1, 1, 2, 3, 4, 4, 4).receiveAppend(2, 5, at(6, 2), 0, 5);
             assertThat(reply(output)).isEqualTo(new Message.AppendRejected(SELF, node(2), 5, 6, at(3, 2)));
         }
 
         @Test
-        void theHintIsTheStartOfTheLogIfNothingMayAgree() {
+        void hintIsLogStartIfNothingCanMatch() {
             Output output = follower(3, 4, 4).receiveAppend(2, 5, at(2, 3), 0, 5);
             assertThat(reply(output)).isEqualTo(new Message.AppendRejected(SELF, node(2), 5, 2, LogPosition.ZERO));
         }
 
         @Test
-        void aHeartbeatThatDoesNotMatchIsRejectedToo() {
+        void mismatchingHeartbeatIsRejected() {
             Output output = follower(3, 1).receiveAppend(2, 1, at(5, 1), 0);
             assertThat(reply(output)).isInstanceOf(Message.AppendRejected.class);
         }
     }
 
-    /** Its flush policy did not wait for the disk (decision 013). */
+    /** This can happen if the flush policy acknowledges entries before the fsync (decision 013). */
     @Nested
-    @DisplayName("a member that has lost what it had confirmed")
+    @DisplayName("a member that has lost acknowledged entries")
     class Loss {
         @Test
-        void getsItAgainWhenItInsists() {
+        void lostEntriesAreResentAfterRepeatedRejections() {
             CoreOnBench leader = settledLeader(3, 1, 1, 1);
             leader.step(new Input.Sent(node(2), leader.core.term(), 4, 4, 0));
             assertThat(maybeAskedFor(leader.receiveRejected(2, 4, at(1, 1)), 2)).isEmpty();
@@ -77,7 +77,7 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void doesNotCountForWhatIsNewUntilItHasIt() {
+        void memberDoesNotCountForCommitUntilItCatchesUp() {
             CoreOnBench leader = settledLeader(3, 1);
             for (int i = 0; i < 3; i++) {
                 leader.receiveRejected(2, 2, LogPosition.ZERO);
@@ -89,9 +89,9 @@ class RaftLogReplicationTest {
             assertThat(leader.core.commitIndex()).isEqualTo(3);
         }
 
-        /** Else the leader would count it for entries of its own that this member does not have. */
+        /** Otherwise the new leader would count this member for entries that it does not have. */
         @Test
-        void isNotToldThatAnotherHasWhatItLost() {
+        void committedEntriesAreNotAcknowledgedToNewLeaderUntilVerified() {
             CoreOnBench member = follower(3, 1, 1, 1, 1);
             member.receiveAppend(2, 1, at(4, 1), 4);
             assertThat(member.core.commitIndex()).isEqualTo(4);
@@ -100,7 +100,7 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void isNotMadeOutOfAnswersThatComeLateAndDoubled() {
+        void lateAndDuplicateRejectionsAreNotMistakenForLoss() {
             CoreOnBench leader = settledLeader(3, 1, 1, 1);
             for (int i = 0; i < 10; i++) {
                 leader.receiveRejected(2, 2, at(1, 1));
@@ -115,14 +115,14 @@ class RaftLogReplicationTest {
     @DisplayName("§3.5, conflicts")
     class Conflicts {
         @Test
-        void fromTheFirstEntryThatDiffersOnTheLeadersWordReplacesOurs() {
+        void logIsTruncatedFromFirstConflict() {
             Output output = follower(3, 1, 2, 2, 2).receiveAppend(2, 3, at(1, 1), 0, 2, 3);
             assertThat(output.truncateFrom()).hasValue(3);
             assertThat(output.append()).containsExactly(entry(3, 3));
         }
 
         @Test
-        void whatAgreesStaysEvenWhatTheMessageDoesNotReach() {
+        void entriesBeyondMatchingAppendAreKept() {
             CoreOnBench bench = follower(3, 1, 1, 1, 1);
             Output output = bench.receiveAppend(2, 2, at(1, 1), 0, 1);
             assertThat(output.truncateFrom()).isEmpty();
@@ -131,7 +131,7 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void aLateMessageOfTheSameLeaderCutsNothing() {
+        void staleAppendFromSameLeaderTruncatesNothing() {
             CoreOnBench bench = follower(3);
             bench.receiveAppend(2, 1, LogPosition.ZERO, 0, 1, 1, 1);
             Output output = bench.receiveAppend(2, 1, LogPosition.ZERO, 0, 1);
@@ -140,7 +140,7 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void aMessageReceivedTwiceIsAppendedOnceAndAnsweredTwice() {
+        void duplicateAppendIsAppliedOnceAndAcknowledgedAgain() {
             CoreOnBench bench = follower(3);
             bench.receiveAppend(2, 1, LogPosition.ZERO, 0, 1, 1);
             bench.allDurable();
@@ -150,7 +150,7 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void messagesThatOvertakeEachOtherEndInTheSameLog() {
+        void reorderedAppendsProduceSameLog() {
             CoreOnBench bench = follower(3);
             assertThat(reply(bench.receiveAppend(2, 1, at(2, 1), 0, 1, 1))).isInstanceOf(Message.AppendRejected.class);
             bench.receiveAppend(2, 1, LogPosition.ZERO, 0, 1, 1);
@@ -159,7 +159,7 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void aLeaderThatContradictsACommittedEntryStopsTheMember() {
+        void conflictWithCommittedEntryStopsMember() {
             CoreOnBench bench = follower(3, 1, 1);
             bench.receiveAppend(2, 1, at(2, 1), 2);
             assertThatThrownBy(() -> bench.receiveAppend(3, 2, at(1, 1), 2, 2))
@@ -169,10 +169,10 @@ class RaftLogReplicationTest {
     }
 
     @Nested
-    @DisplayName("durability: what is accepted is on disk")
+    @DisplayName("acknowledged entries are durable")
     class Durability {
         @Test
-        void entriesAreAcceptedWhenTheyAreOnDiskAndNotBefore() {
+        void entriesAreAcknowledgedOnlyWhenDurable() {
             CoreOnBench bench = follower(3, 1);
             assertThat(bench.receiveAppend(2, 1, at(1, 1), 0, 1, 1).messages()).isEmpty();
             assertThat(reply(bench.durable(0, at(2, 1)))).isEqualTo(new Message.AppendAccepted(SELF, node(2), 1, 2));
@@ -180,7 +180,7 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void aHeartbeatIsAnsweredAtOnceWithWhatIsOnDisk() {
+        void heartbeatIsAcknowledgedImmediatelyWithDurableIndex() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 0, 1, 1);
             assertThat(reply(bench.receiveAppend(2, 1, at(3, 1), 0)))
@@ -188,13 +188,13 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void whatIsOnDiskButNotKnownToAgreeWithTheLeaderIsNotAccepted() {
+        void durableButUnverifiedEntriesAreNotAcknowledged() {
             assertThat(reply(follower(3, 1, 1, 1).receiveAppend(2, 2, at(1, 1), 0)))
                     .isEqualTo(new Message.AppendAccepted(SELF, node(2), 2, 1));
         }
 
         @Test
-        void aLateReportOfEntriesThatWereCutOffIsIgnored() {
+        void durabilityReportForTruncatedEntriesIsIgnored() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 0, 1, 1);
             long epochOfWrite = bench.core.logEpoch();
@@ -204,7 +204,7 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void evenIfTheSameEntryWasAppendedAgainSince() {
+        void staleDurabilityReportIsIgnoredAfterEntryIsAppendedAgain() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 0, 1);
             long epochOfFirstWrite = bench.core.logEpoch();
@@ -215,12 +215,12 @@ class RaftLogReplicationTest {
         }
 
         @Test
-        void aReportOfWhatWasNeverWrittenStopsTheMember() {
+        void durabilityReportForUnknownEntryStopsMember() {
             assertThatThrownBy(() -> follower(3, 1).durable(0, at(7, 1))).hasMessageContaining("not in the log");
         }
 
         @Test
-        void aReportThatComesWhileNobodyLeadsIsRememberedForTheNextLeader() {
+        void durabilityReportWithoutLeaderIsKeptForNextLeader() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 0, 1);
             bench.timeOut();
@@ -231,30 +231,30 @@ class RaftLogReplicationTest {
     }
 
     @Nested
-    @DisplayName("§3.5, how followers learn what is committed")
+    @DisplayName("§3.5, how followers learn the commit index")
     class Commitment {
         @Test
-        void aFollowerCommitsWhatTheLeaderDid() {
+        void followerAdoptsLeaderCommitIndex() {
             assertThat(follower(3, 1, 1).receiveAppend(2, 1, at(2, 1), 1).committed())
                     .hasValue(1);
         }
 
         @Test
-        void butOnlyWhatIsKnownToAgreeWithTheLeadersLog() {
-            // Entries 3 and 4 are of a dead leader; 4 is committed in the leader's log, and another one.
+        void followerCommitsOnlyVerifiedEntries() {
+            // Entries 3 and 4 come from a failed leader. The new leader has committed a different entry 4.
             CoreOnBench bench = follower(3, 1, 1, 1, 1);
             assertThat(bench.receiveAppend(2, 2, at(2, 1), 4).committed()).hasValue(2);
         }
 
         @Test
-        void andEachLeaderHasToProveItsLogAnew() {
+        void logIsVerifiedAgainForEachLeader() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 0, 1, 1);
             assertThat(bench.receiveAppend(3, 2, at(1, 1), 3).committed()).hasValue(1);
         }
 
         @Test
-        void theCommitIndexNeverGoesBack() {
+        void commitIndexNeverDecreases() {
             CoreOnBench bench = follower(3, 1, 1);
             bench.receiveAppend(2, 1, at(2, 1), 2);
             assertThat(bench.receiveAppend(2, 1, at(1, 1), 1).committed()).isEmpty();
@@ -266,7 +266,7 @@ class RaftLogReplicationTest {
     @DisplayName("§4.2.1, learners")
     class Learners {
         @Test
-        void aLearnerFollowsAndNeverStandsForElection() {
+        void learnerReplicatesAndNeverCampaigns() {
             CoreOnBench bench = CoreOnBench.learner(3);
             assertThat(bench.core.deadlineMillis()).isEqualTo(Long.MAX_VALUE);
             bench.receiveAppend(2, 1, LogPosition.ZERO, 0, 1);

@@ -22,14 +22,14 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** Cluster membership changes, in the order of chapter 4. */
+/** Tests of membership changes, in the order of chapter 4 of the dissertation. */
 class RaftMembershipTest {
 
     @Nested
     @DisplayName("§4.1, one server at a time")
     class OneAtATime {
         @Test
-        void aChangeIsAnEntryThatTakesEffectWhenItIsAppended() {
+        void changeTakesEffectWhenItsEntryIsAppended() {
             CoreOnBench bench = settledLeader(3, 1);
             Output output = bench.step(new Input.ChangeMembership(new AddLearner(node(4))));
             Membership changed = voters(1, 2, 3).with(node(4), Standing.LEARNER, 0);
@@ -37,13 +37,13 @@ class RaftMembershipTest {
             assertThat(output.append()).containsExactly(CoreOnBench.configuration(3, 2, changed));
             assertThat(bench.membership()).isEqualTo(changed);
             assertThat(messages(output, Message.AppendRequest.class))
-                    .as("a heartbeat looks for where its log agrees")
+                    .as("a heartbeat probes the new learner")
                     .extracting(Message::to)
                     .contains(node(4));
         }
 
         @Test
-        void itIsNotedDurablyBeforeTheEntryIsWritten() {
+        void configurationIsPersistedBeforeEntryIsWritten() {
             CoreOnBench bench = settledLeader(3, 1);
             Output output = bench.step(new Input.ChangeMembership(new Remove(node(3))));
             assertThat(output.hardState().orElseThrow().configurations())
@@ -53,7 +53,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void theNewMajorityCommitsIt() {
+        void changeIsCommittedByNewMajority() {
             CoreOnBench bench = settledLeader(2, 1);
             bench.change(new AddLearner(node(3)));
             bench.allDurable();
@@ -65,7 +65,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void theNextChangeWaitsUntilItIsCommitted() {
+        void nextChangeWaitsUntilPreviousIsCommitted() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.change(new AddLearner(node(4)));
             assertThat(bench.change(new AddLearner(node(5)))).isEqualTo(refused(ChangeRefusal.CHANGE_IN_PROGRESS));
@@ -75,7 +75,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void andNoneIsBegunBeforeAnEntryOfTheTermIsCommitted() {
+        void noChangeStartsBeforeEntryOfTermIsCommitted() {
             CoreOnBench bench = leader(3, 1);
             assertThat(bench.change(new Remove(node(3)))).isEqualTo(refused(ChangeRefusal.NOTHING_COMMITTED_IN_TERM));
             bench.allDurable();
@@ -84,7 +84,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void whatMakesNoSenseIsRefused() {
+        void invalidChangesAreRejected() {
             assertThat(follower(3, 1).change(new Remove(node(3)))).isEqualTo(refused(ChangeRefusal.NOT_LEADER));
             CoreOnBench bench = settledLeader(3, 1);
             assertThat(bench.change(new AddLearner(node(3)))).isEqualTo(refused(ChangeRefusal.UNCHANGED));
@@ -97,7 +97,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void aFollowerTakesItOverWhenItIsAppendedAndFallsBackWhenItIsCutOff() {
+        void followerAppliesConfigurationOnAppendAndRevertsOnTruncation() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3, 4));
             assertThat(bench.membership()).isEqualTo(voters(1, 2, 3, 4));
@@ -106,14 +106,14 @@ class RaftMembershipTest {
         }
 
         @Test
-        void afterARestartItIsInEffectIfItsEntryIsInTheLog() {
+        void configurationSurvivesRestartOnlyIfItsEntryIsInLog() {
             CoreOnBench bench = follower(3, 1);
             HardState noted = bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3, 4))
                     .hardState()
                     .orElseThrow();
             assertThat(restarted(3, noted, 1, 1).membership()).isEqualTo(voters(1, 2, 3, 4));
             assertThat(restarted(3, noted, 1).membership())
-                    .as("the crash came before the entry was on disk")
+                    .as("the crash happened before the entry was on disk")
                     .isEqualTo(voters(1, 2, 3));
             assertThat(restarted(3, new HardState(2, Optional.empty(), 0, false, noted.configurations()), 1, 2)
                             .membership())
@@ -122,7 +122,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void aCutThatDidNotReachTheDiskBeforeACrashBringsItBack() {
+        void crashBeforeTruncationIsDurableRestoresConfiguration() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3, 4));
             bench.receiveAppend(3, 2, at(1, 1), 1, 2);
@@ -134,7 +134,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void oneThatIsCommittedButNotYetOnTheOwnDiskMayBeGoneAfterACrash() { // found by the simulator
+        void previousConfigurationIsKeptUntilCommittedOneIsDurable() { // found by the simulator
             CoreOnBench bench = follower(3, 1);
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3, 4));
             Output committed = bench.receiveAppend(2, 1, at(2, 1), 2);
@@ -145,7 +145,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void aCommittedOneIsKnownWhateverIsTrimmedFromTheLog() {
+        void committedConfigurationSurvivesPrefixTruncation() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2));
             bench.allDurable();
@@ -164,13 +164,13 @@ class RaftMembershipTest {
     @DisplayName("§4.2.1, catching up new servers")
     class CatchingUp {
         @Test
-        void aLearnerIsPromotedOnceARoundToItTakesLessThanAnElectionTimeout() {
+        void learnerIsPromotedOnceRoundTakesLessThanElectionTimeout() {
             CoreOnBench bench = withLearner4();
             assertThat(bench.change(new Promote(node(4)))).isEqualTo(refused(ChangeRefusal.NOT_CAUGHT_UP));
             bench.elapse(600);
             bench.allAccepted(2, 3, 4);
             assertThat(bench.change(new Promote(node(4))))
-                    .as("the first round was long")
+                    .as("the first round took too long")
                     .isEqualTo(refused(ChangeRefusal.NOT_CAUGHT_UP));
             bench.elapse(100);
             bench.allAccepted(2, 3, 4);
@@ -179,7 +179,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void notIfItHasBeenSilentSince() {
+        void learnerIsNotPromotedAfterGoingSilent() {
             CoreOnBench bench = withLearner4();
             bench.allAccepted(4);
             bench.elapse(600);
@@ -200,11 +200,11 @@ class RaftMembershipTest {
     @DisplayName("§4.2.2, removing the current leader")
     class RemovingTheLeader {
         @Test
-        void itGoesOnWithoutCountingItselfAndStepsDownWhenThatIsCommitted() {
+        void leaderExcludesItselfFromQuorumAndStepsDownOnCommit() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.change(new Remove(SELF));
             bench.allDurable();
-            assertThat(bench.allAccepted(2).committed()).as("one of two").isEmpty();
+            assertThat(bench.allAccepted(2).committed()).as("only one of two voters has the entry").isEmpty();
             assertThat(bench.role()).isEqualTo(Role.LEADER);
             Output last = bench.allAccepted(3);
             assertThat(last.committed()).hasValue(3);
@@ -212,7 +212,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void aDemotedLeaderStepsDownToo() {
+        void demotedLeaderStepsDown() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.change(new Demote(SELF));
             bench.allAccepted(2, 3);
@@ -221,7 +221,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void afterwardsItStandsForElectionNoMore() {
+        void removedLeaderDoesNotCampaign() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.change(new Remove(SELF));
             bench.allAccepted(2, 3);
@@ -230,7 +230,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void beforeThatItMayBeNeededAndStandsWithoutItsOwnVote() {
+        void memberCampaignsWithoutOwnVoteUntilRemovalIsCommitted() {
             CoreOnBench bench = follower(2, 1);
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(2));
             bench.timeOut();
@@ -246,7 +246,7 @@ class RaftMembershipTest {
     @DisplayName("§4.2.3, disruptive servers")
     class Disruptive {
         @Test
-        void whoIsRemovedIsToldOnceWhenThatIsCommitted() {
+        void removedMemberGetsOneFinalHeartbeat() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.change(new Remove(node(3)));
             bench.allDurable();
@@ -259,7 +259,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void whoKnowsThatItIsRemovedStandsForElectionNoMore() {
+        void memberStopsCampaigningWhenItsRemovalIsCommitted() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(2, 3));
             assertThat(bench.core.deadlineMillis()).isLessThan(Long.MAX_VALUE);
@@ -268,7 +268,7 @@ class RaftMembershipTest {
         }
 
         @Test
-        void aLearnerThatHearsNothingAsksWhoLeadsForTheGroupMaySleep() {
+        void learnerSendsPreVotesOnTimeoutToWakeQuiescedLeader() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(2, 3).with(SELF, Standing.LEARNER, 0));
             bench.receiveAppend(2, 1, at(2, 1), 2);
@@ -278,12 +278,12 @@ class RaftMembershipTest {
                             new Message.PreVoteRequest(SELF, node(3), 2, at(2, 1)));
             bench.receivePreVote(2);
             bench.receivePreVote(3);
-            assertThat(bench.role()).as("whoever would have it").isEqualTo(Role.FOLLOWER);
-            assertThat(bench.timeOut().messages()).as("it asks again").hasSize(2);
+            assertThat(bench.role()).as("it stays a follower even if the pre-votes are granted").isEqualTo(Role.FOLLOWER);
+            assertThat(bench.timeOut().messages()).as("it sends the pre-votes again").hasSize(2);
         }
 
         @Test
-        void aLearnerNeverStands() {
+        void learnerNeverCampaigns() {
             CoreOnBench bench = CoreOnBench.learner(3);
             assertThat(bench.core.deadlineMillis()).isEqualTo(Long.MAX_VALUE);
             assertThat(bench.step(new Input.Campaign()).messages()).isEmpty();

@@ -14,16 +14,16 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** An idle group sleeps, and gets up whenever somebody may need it. */
+/** Tests that an idle group quiesces, and that it wakes whenever it is needed. */
 class RaftQuiescenceTest {
     private static final long NEVER = Long.MAX_VALUE;
     private static final long AN_HOUR = 3_600_000;
 
     @Nested
-    @DisplayName("falling asleep")
+    @DisplayName("quiescing")
     class FallingAsleep {
         @Test
-        void aLeaderToWhomNothingHappensSaysSoOnceAndIsSilent() {
+        void idleLeaderSendsQuiesceOnceAndStaysSilent() {
             CoreOnBench bench = leader(3, 1);
             Output last = idleUntilAsleep(bench, 2, 3);
             assertThat(last.messages())
@@ -38,7 +38,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void notBeforeItWasIdleForTheTimeThatIsSet() {
+        void leaderQuiescesOnlyAfterConfiguredIdleTime() {
             CoreOnBench bench = leader(3, 1);
             bench.propose(1);
             bench.allDurable();
@@ -47,7 +47,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void soonerIfItWasOnlyElected() {
+        void leaderQuiescesSoonerAfterElectionWithoutWrites() {
             assertThat(idleMillisUntilAsleep(leader(3, 1)))
                     .isBetween(SETTINGS.quiesceAfterMillis() / 5, SETTINGS.quiesceAfterMillis() / 5 + 200);
         }
@@ -59,21 +59,22 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void notWhileAProposalIsOnItsWay() {
+        void leaderDoesNotQuiesceWithUnreplicatedProposal() {
             CoreOnBench bench = leader(3, 1);
             beat(bench, 20, 2, 3);
             bench.propose(1);
             bench.allDurable();
-            beat(bench, 100, 2, 3); // they have nothing newer than before
+            beat(bench, 100, 2, 3); // the followers do not acknowledge the new entry
             assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
-        void notWhileEntriesAreStillBeingReadToBeSent() { // found by the simulator: they would wake their receiver
-            CoreOnBench bench = leader(3, 1); // its first entry is being read
+        // found by the simulator: the entries would wake their recipient
+        void leaderDoesNotQuiesceDuringLogRead() {
+            CoreOnBench bench = leader(3, 1); // the read of its first entry is in progress
             bench.allDurable();
             for (int i = 0; i < 100; i++) {
-                bench.receiveAccepted(2, 2); // who had it from a message that was sent before
+                bench.receiveAccepted(2, 2); // the follower received it in an earlier message
                 bench.receiveAccepted(3, 2);
                 bench.elapse(100);
             }
@@ -82,7 +83,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void notWhileItsOwnDiskIsBehind() {
+        void leaderDoesNotQuiesceWhileItsDiskIsBehind() {
             CoreOnBench bench = leader(3, 1);
             bench.receiveAccepted(2, 2);
             bench.receiveAccepted(3, 2);
@@ -92,7 +93,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void notWhileAMemberIsAway() {
+        void leaderDoesNotQuiesceWhileVoterIsSilent() {
             CoreOnBench bench = leader(3, 1);
             bench.receiveAccepted(3, 2);
             beat(bench, 100, 2);
@@ -100,7 +101,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void norALearner() {
+        void leaderDoesNotQuiesceWhileLearnerIsSilent() {
             CoreOnBench bench = leader(3, 1);
             bench.step(new Input.Members(Set.of(), Set.of(node(7))));
             beat(bench, 100, 2, 3);
@@ -109,14 +110,14 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void neverIfItIsSetSo() {
+        void leaderNeverQuiescesIfDisabled() {
             CoreOnBench bench = leader(3, SETTINGS.withQuiesceAfterMillis(RaftSettings.NEVER), 1);
             beat(bench, 1_000, 2, 3);
             assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
-        void aFollowerThatHasEverythingDropsItsTimer() {
+        void upToDateFollowerQuiescesAndDropsItsTimer() {
             CoreOnBench bench = sleepingFollower();
             assertThat(bench.core.deadlineMillis()).isEqualTo(NEVER);
             assertThat(bench.elapse(AN_HOUR).messages()).isEmpty();
@@ -124,7 +125,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void oneThatLacksEntriesStaysAwakeAndSaysSo() {
+        void followerWithMissingEntriesRejectsQuiesce() {
             CoreOnBench bench = follower(3, 1);
             Output output = bench.receive(new Message.Quiesce(node(2), SELF, 2, at(5, 2)));
             assertThat(messages(output, Message.AppendRejected.class)).hasSize(1);
@@ -132,22 +133,22 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void soDoesOneThatHasLaterEntriesOfThisLeader() {
+        void followerWithLaterEntriesIgnoresStaleQuiesce() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 2, at(1, 1), 1, 2);
-            bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1))); // overtaken
+            bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1))); // reordered behind the append
             assertThat(bench.core.isQuiesced()).isFalse();
         }
 
         @Test
-        void aFollowerMaySleepOnALongerLogOfADeposedLeader() {
+        void followerQuiescesDespiteExtraEntriesFromDeposedLeader() {
             CoreOnBench bench = follower(3, 1, 1, 1);
             bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
             assertThat(bench.core.isQuiesced()).isTrue();
         }
 
         @Test
-        void aDeposedLeaderCannotSendAnybodyToSleep() {
+        void quiesceFromDeposedLeaderIsRejected() {
             CoreOnBench bench = follower(3, 1, 5);
             Output output = bench.receive(new Message.Quiesce(node(2), SELF, 1, at(1, 1)));
             assertThat(bench.core.isQuiesced()).isFalse();
@@ -157,7 +158,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void answersThatComeLateWakeNobody() {
+        void lateResponsesDoNotWakeLeader() {
             CoreOnBench bench = sleepingLeader();
             bench.receiveAccepted(2, 2);
             bench.receiveVote(3);
@@ -169,7 +170,7 @@ class RaftQuiescenceTest {
     @DisplayName("waking")
     class Waking {
         @Test
-        void aProposalWakesTheLeaderAndWithItsEntriesTheOthers() {
+        void proposalWakesLeaderAndAppendWakesFollowers() {
             CoreOnBench bench = sleepingLeader();
             Output output = bench.propose(1);
             assertThat(output.replicate()).extracting(Output.Replicate::to).containsExactly(node(2), node(3));
@@ -181,7 +182,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void aLeaderThatGetsUpGivesTheOthersTimeToAnswerBeforeItDoubtsItsQuorum() {
+        void wokenLeaderDelaysQuorumCheck() {
             CoreOnBench bench = sleepingLeader();
             bench.propose(1);
             bench.elapse(900);
@@ -191,23 +192,23 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void whoHasNotSpokenSinceIsNotShownAsHeardOf() {
+        void wakingDoesNotResetReportedSilenceOfPeers() {
             CoreOnBench bench = sleepingLeader();
             bench.propose(1);
             bench.elapse(100);
             bench.receiveAccepted(3, 2);
             bench.elapse(10);
             RaftStatus.Peer silent = bench.statusOf(2);
-            assertThat(silent.silentMillis().orElseThrow()).isGreaterThan(AN_HOUR);
-            assertThat(silent.awaitedMillis()).isEqualTo(110);
+            assertThat(silent.sinceLastResponseMillis().orElseThrow()).isGreaterThan(AN_HOUR);
+            assertThat(silent.responseWaitMillis()).isEqualTo(110);
             RaftStatus.Peer heard = bench.statusOf(3);
-            assertThat(heard.silentMillis()).hasValue(10);
-            assertThat(heard.awaitedMillis()).isEqualTo(10);
+            assertThat(heard.sinceLastResponseMillis()).hasValue(10);
+            assertThat(heard.responseWaitMillis()).isEqualTo(10);
         }
 
         @Test
-        void aQuestionForVotesMakesASleepingLeaderSpeak() {
-            // Of a follower that restarted, or that the last heartbeat did not reach.
+        void preVoteRequestWakesLeaderWhichSendsHeartbeats() {
+            // The request comes from a follower that restarted or missed the final heartbeat.
             CoreOnBench bench = sleepingLeader();
             Output output = bench.receivePreVoteRequest(3, 3, at(2, 2));
             assertThat(messages(output, Message.PreVoteResponse.class)).noneMatch(Message.PreVoteResponse::granted);
@@ -217,7 +218,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void aSleepingFollowerDoesNotHelpToDeposeALeaderThatHasNothingToSay() {
+        void quiescedFollowerRejectsFirstPreVoteAndWakes() {
             CoreOnBench bench = sleepingFollower();
             Output first = bench.receivePreVoteRequest(3, 3, at(1, 1));
             assertThat(messages(first, Message.PreVoteResponse.class)).noneMatch(Message.PreVoteResponse::granted);
@@ -225,7 +226,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void butDoesIfTheLeaderIsSilentThenToo() {
+        void wokenFollowerGrantsPreVoteIfLeaderStaysSilent() {
             CoreOnBench bench = sleepingFollower();
             bench.receivePreVoteRequest(3, 3, at(1, 1));
             bench.sleep(500);
@@ -233,9 +234,9 @@ class RaftQuiescenceTest {
             assertThat(messages(second, Message.PreVoteResponse.class)).allMatch(Message.PreVoteResponse::granted);
         }
 
-        /** It was removed, and has not heard of it. */
+        /** The sender was removed from the group and does not know it. */
         @Test
-        void whoIsNoMemberNeitherWakesASleeperNorGetsItsVote() {
+        void preVoteFromNonMemberIsRejectedWithoutWaking() {
             CoreOnBench bench = sleepingFollower();
             bench.sleep(AN_HOUR);
             Output output = bench.receivePreVoteRequest(9, 3, at(1, 1));
@@ -246,7 +247,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void aLeaderThatAsksForVotesHasRestartedAndLeadsNoMore() {
+        void quiescedFollowerGrantsVoteToItsRestartedLeader() {
             CoreOnBench bench = sleepingFollower();
             Output output = bench.receivePreVoteRequest(2, 3, at(1, 1));
             assertThat(messages(output, Message.PreVoteResponse.class))
@@ -257,7 +258,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void aFollowerElectsSoonAfterItsLeadersNodeIsLost() {
+        void followerCampaignsSoonAfterLeaderBecomesUnreachable() {
             CoreOnBench bench = sleepingFollower();
             assertThat(bench.core.watchedPeers()).containsExactly(node(2));
             Output output = bench.step(new Input.PeerUnreachable(node(2)));
@@ -270,14 +271,14 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void theLossOfAnyOtherNodeIsNoneOfItsBusiness() {
+        void followerIgnoresOtherUnreachableNodes() {
             CoreOnBench bench = sleepingFollower();
             bench.step(new Input.PeerUnreachable(node(3)));
             assertThat(bench.core.isQuiesced()).isTrue();
         }
 
         @Test
-        void aLeaderSleepsOnWithoutAFollowerThatLacksNothing() {
+        void leaderStaysQuiescedWhenUpToDateFollowerIsUnreachable() {
             CoreOnBench bench = sleepingLeader();
             assertThat(bench.core.watchedPeers()).containsExactlyInAnyOrder(node(2), node(3));
             assertThat(bench.step(new Input.PeerUnreachable(node(3))).messages())
@@ -296,17 +297,17 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void aLeaderWhoseMajorityIsLostLooksWhetherItHasAQuorum() {
+        void leaderWakesAndChecksQuorumWhenMajorityIsUnreachable() {
             CoreOnBench bench = sleepingLeader();
             bench.step(new Input.PeerUnreachable(node(3)));
             Output output = bench.step(new Input.PeerUnreachable(node(2)));
             assertThat(messages(output, Message.AppendRequest.class)).hasSize(2);
-            beat(bench, 30); // nobody answers
+            beat(bench, 30); // no follower responds
             assertThat(bench.role()).isNotEqualTo(Role.LEADER);
         }
 
         @Test
-        void aGroupFallsAsleepWithoutAMemberThatCannotBeReachedAndItsLeaderGetsUpWhenItCan() {
+        void leaderQuiescesWithoutUnreachableMemberAndWakesOnItsReturn() {
             CoreOnBench bench = leader(3, 1);
             bench.receiveAccepted(3, 2);
             bench.step(new Input.PeerUnreachable(node(2)));
@@ -318,23 +319,23 @@ class RaftQuiescenceTest {
             assertThat(messages(output, Message.AppendRequest.class)).hasSize(2);
             beat(bench, 100, 3);
             assertThat(bench.core.isQuiesced())
-                    .as("it lacks something, and can be reached")
+                    .as("the member is reachable and behind")
                     .isFalse();
         }
 
         @Test
-        void butNotWithoutAMajority() {
+        void leaderDoesNotQuiesceWithoutReachableMajority() {
             CoreOnBench bench = leader(3, 1);
             bench.step(new Input.PeerUnreachable(node(2)));
             bench.step(new Input.PeerUnreachable(node(3)));
             beat(bench, 3);
             assertThat(bench.core.isQuiesced()).isFalse();
             beat(bench, 100, 2);
-            assertThat(bench.core.isQuiesced()).as("what is said counts").isFalse();
+            assertThat(bench.core.isQuiesced()).as("the failure detector's report applies even if the member responds").isFalse();
         }
 
         @Test
-        void aSleepingLeaderThatIsDeposedGetsATimer() {
+        void deposedQuiescedLeaderStartsElectionTimer() {
             CoreOnBench bench = sleepingLeader();
             bench.receiveAppend(3, 9, at(2, 2), 2);
             assertThat(bench.role()).isEqualTo(Role.FOLLOWER);
@@ -342,7 +343,7 @@ class RaftQuiescenceTest {
         }
 
         @Test
-        void aFollowerWhoseLeaderEndsStandsForElectionSoon() {
+        void quiescedFollowerCampaignsSoonAfterLeaderResigns() {
             CoreOnBench bench = sleepingFollower();
             bench.receive(new Message.Resigned(node(2), SELF, 2));
             assertThat(bench.core.isQuiesced()).isFalse();
@@ -360,7 +361,7 @@ class RaftQuiescenceTest {
         return bench;
     }
 
-    /** Led by member 2 in term 2. */
+    /** Returns a quiesced follower of member 2 in term 2. */
     private static CoreOnBench sleepingFollower() {
         CoreOnBench bench = follower(3, 1);
         bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
@@ -379,16 +380,16 @@ class RaftQuiescenceTest {
                 return output;
             }
         }
-        throw new AssertionError("still awake after 10 s");
+        throw new AssertionError("not quiesced after 10 s");
     }
 
-    /** So many heartbeats, which these members answer. */
+    /** Runs the given number of heartbeat intervals, in which only these peers respond. */
     private static void beat(CoreOnBench bench, int times, int... peers) {
         bench.allDurable();
         beatWithoutDisk(bench, times, peers);
     }
 
-    /** With nothing to send. */
+    /** Completes all pending log reads without sending anything. */
     private static void readsEnd(CoreOnBench bench) {
         for (int peer : new int[] {2, 3, 7}) {
             bench.step(new Input.Sent(node(peer), bench.core.term(), 2, 1, 0));

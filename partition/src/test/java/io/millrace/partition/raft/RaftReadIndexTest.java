@@ -20,14 +20,14 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** Reads that see everything which was acknowledged before they were asked. */
+/** Tests of linearizable reads, which see everything that was acknowledged before they started. */
 class RaftReadIndexTest {
 
     @Nested
-    @DisplayName("§6.4, reads at the leader")
+    @DisplayName("§6.4, reads on the leader")
     class AtTheLeader {
         @Test
-        void aReadWaitsForAMajorityThatStillTakesUsForTheLeader() {
+        void readWaitsForMajorityToConfirmLeadership() {
             CoreOnBench bench = ready(5);
             Output asked = bench.step(new Input.ReadIndex(7));
             assertThat(asked.reads()).isEmpty();
@@ -37,7 +37,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void aNewLeaderAnswersNothingBeforeAnEntryOfItsTermIsCommitted() {
+        void newLeaderServesNoReadsBeforeCommittingInItsTerm() {
             CoreOnBench bench = leader(3, 1);
             Output asked = bench.step(new Input.ReadIndex(7));
             assertThat(asked.messages()).isEmpty();
@@ -48,7 +48,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void readsThatAreAskedDuringARoundShareTheNext() {
+        void readsArrivingDuringRoundShareNextRound() {
             CoreOnBench bench = ready(3);
             bench.step(new Input.ReadIndex(1));
             assertThat(bench.step(new Input.ReadIndex(2)).messages()).isEmpty();
@@ -59,7 +59,7 @@ class RaftReadIndexTest {
                     .extracting(Message.LeadershipProbe::round)
                     .containsOnly(2L);
             assertThat(confirm(bench, 3, 1).reads())
-                    .as("an answer to the first round, for reads asked after it began")
+                    .as("a confirmation of the first round does not cover later reads")
                     .isEmpty();
             assertThat(confirm(bench, 3, 2).reads())
                     .extracting(ReadAnswer::readId)
@@ -67,7 +67,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void aReadSeesWhatWasCommittedWhenItsRoundBegan() {
+        void readIndexIsCommitIndexAtStartOfRound() {
             CoreOnBench bench = ready(3);
             bench.step(new Input.ReadIndex(1));
             bench.propose(1);
@@ -79,7 +79,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void aProbeThatWasLostIsSentAgainToWhoHasNotAnswered() {
+        void probeIsResentToVotersThatHaveNotResponded() {
             CoreOnBench bench = ready(5);
             bench.step(new Input.ReadIndex(1));
             confirm(bench, 2, 1);
@@ -89,7 +89,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void whatLearnersSayCountsForNothing() {
+        void learnerConfirmationsDoNotCount() {
             CoreOnBench bench = ready(3);
             bench.step(new Input.Members(Set.of(), Set.of(node(7), node(8))));
             Output asked = bench.step(new Input.ReadIndex(1));
@@ -101,7 +101,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void whoIsAloneNeedsToAskNobody() {
+        void singleVoterServesReadsWithoutProbes() {
             CoreOnBench bench = follower(1);
             bench.timeOut();
             bench.allDurable();
@@ -109,7 +109,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void whoIsDeposedRefusesAllThatWait() {
+        void deposedLeaderRejectsPendingReads() {
             CoreOnBench bench = ready(3);
             bench.step(new Input.ReadIndex(1));
             bench.step(new Input.ReadIndex(2));
@@ -121,7 +121,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void aProbeShowsADeposedLeaderALaterTerm() {
+        void probeResponseWithLaterTermDeposesLeader() {
             CoreOnBench bench = ready(3);
             bench.step(new Input.ReadIndex(1));
             Output output = bench.receive(new Message.LeadershipConfirmed(node(2), SELF, 9, 1, 0));
@@ -130,7 +130,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void noMoreReadsWaitThanMay() {
+        void rejectsReadsWhenQueueIsFull() {
             CoreOnBench bench = ready(3);
             for (int i = 0; i < ReadIndexQueue.READS_MAX; i++) {
                 assertThat(bench.step(new Input.ReadIndex(i)).reads()).isEmpty();
@@ -140,7 +140,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void aReadWakesAGroupThatSleeps() {
+        void readWakesQuiescedGroup() {
             CoreOnBench bench = ready(3);
             for (int peer = 2; peer <= 3; peer++) {
                 bench.sent(new Output.Replicate(node(peer), 2, at(1, 1), 2, 2, 1), 2, 0);
@@ -158,10 +158,10 @@ class RaftReadIndexTest {
     }
 
     @Nested
-    @DisplayName("§6.4, reads at followers")
+    @DisplayName("§6.4, reads on followers")
     class AtFollowers {
         @Test
-        void aFollowerConfirmsTheLeaderOfItsTermAndPutsItsElectionOff() {
+        void followerConfirmsCurrentLeaderAndResetsElectionTimer() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 2, at(1, 1), 1);
             bench.elapse(400);
@@ -171,26 +171,26 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void itTellsADeposedLeaderOfTheLaterTermInstead() {
+        void followerRespondsToStaleProbeWithLaterTerm() {
             CoreOnBench bench = follower(3, 1, 5);
             Output output = bench.receive(new Message.LeadershipProbe(node(2), SELF, 2, 5));
             assertThat(reply(output)).isEqualTo(new Message.LeadershipConfirmed(SELF, node(2), 5, 5, 0));
         }
 
         @Test
-        void aReadIsPassedOnToTheLeaderAndItsAnswerPassedBack() {
+        void followerForwardsReadAndReturnsResult() {
             CoreOnBench bench = followerOfSecond();
             Message.ReadIndexRequest request = ask(bench, 7);
             assertThat(request.to()).isEqualTo(node(2));
             Output answered = answer(bench, request.readId(), new Ready(9));
             assertThat(answered.reads()).containsExactly(new ReadAnswer(7, new Ready(9)));
             assertThat(answer(bench, request.readId(), new Ready(9)).reads())
-                    .as("the same once more")
+                    .as("a duplicate response is ignored")
                     .isEmpty();
         }
 
         @Test
-        void theLeaderAnswersAFollowerAsItWouldItself() {
+        void leaderServesForwardedReadLikeLocalRead() {
             CoreOnBench bench = ready(3);
             bench.receive(new Message.ReadIndexRequest(node(3), SELF, 2, 44));
             Output output = confirm(bench, 3, 1);
@@ -200,43 +200,43 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void whoDoesNotLeadRefusesInsteadOfPassingOn() {
+        void followerRejectsForwardedReadInsteadOfForwardingAgain() {
             Output output = followerOfSecond().receive(new Message.ReadIndexRequest(node(3), SELF, 2, 44));
             assertThat(reply(output))
                     .isEqualTo(new Message.ReadIndexResponse(SELF, node(3), 2, 44, new Refused(Reason.NOT_LEADER)));
         }
 
         @Test
-        void withoutALeaderAReadIsRefusedAtOnce() {
+        void readIsRejectedImmediatelyWithoutLeader() {
             assertThat(follower(3, 1).step(new Input.ReadIndex(1)).reads())
                     .containsExactly(new ReadAnswer(1, new Refused(Reason.NO_LEADER)));
         }
 
         @Test
-        void anAnswerThatDoesNotComeIsNotWaitedForLongerThanALeaderWouldBe() {
+        void forwardedReadTimesOutAfterElectionTimeout() {
             CoreOnBench bench = followerOfSecond();
             ask(bench, 7);
             for (int i = 0; i < 9; i++) {
                 bench.elapse(100);
                 bench.receiveAppend(2, 2, at(1, 1), 1);
             }
-            assertThat(bench.elapse(100).reads()).containsExactly(new ReadAnswer(7, new Refused(Reason.NO_ANSWER)));
+            assertThat(bench.elapse(100).reads()).containsExactly(new ReadAnswer(7, new Refused(Reason.NO_RESPONSE)));
         }
 
-        /** Seed 114 of the simulator found that it waited for ever. */
+        /** Regression test for a bug found by the simulator: the read waited forever. */
         @Test
-        void norIfTheGroupFallsAsleepMeanwhile() {
+        void forwardedReadTimesOutWhileQuiesced() {
             CoreOnBench bench = followerOfSecond();
             ask(bench, 7);
             bench.receive(new Message.Quiesce(node(2), SELF, 2, at(1, 1)));
             assertThat(bench.core.isQuiesced()).isTrue();
-            assertThat(bench.timeOut().reads()).containsExactly(new ReadAnswer(7, new Refused(Reason.NO_ANSWER)));
+            assertThat(bench.timeOut().reads()).containsExactly(new ReadAnswer(7, new Refused(Reason.NO_RESPONSE)));
             assertThat(bench.core.isQuiesced()).isTrue();
             assertThat(bench.core.deadlineMillis()).isEqualTo(Long.MAX_VALUE);
         }
 
         @Test
-        void whoHearsOfAnotherLeaderWaitsNoLongerForTheOld() {
+        void leaderChangeRejectsForwardedReads() {
             CoreOnBench bench = followerOfSecond();
             ask(bench, 7);
             assertThat(bench.receiveAppend(3, 3, at(1, 1), 1).reads())
@@ -244,7 +244,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void noMoreReadsWaitThanMay() {
+        void rejectsReadsWhenQueueIsFull() {
             CoreOnBench bench = followerOfSecond();
             for (int i = 0; i < ForwardedReads.READS_MAX; i++) {
                 bench.step(new Input.ReadIndex(i));
@@ -255,12 +255,12 @@ class RaftReadIndexTest {
     }
 
     @Nested
-    @DisplayName("§6.4.1, the lease")
+    @DisplayName("§6.4.1, read leases")
     class Lease {
         private static final RaftSettings LEASE = SETTINGS.withReadLeaseMillis(400);
 
         @Test
-        void isOffByDefault() {
+        void isDisabledByDefault() {
             CoreOnBench bench = ready(3);
             bench.step(new Input.ReadIndex(1));
             confirm(bench, 2, 1);
@@ -268,7 +268,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void answersWithoutARoundForSomeTimeAfterOneBegan() {
+        void servesReadsWithoutProbesUntilLeaseExpires() {
             CoreOnBench bench = ready(3, LEASE);
             bench.step(new Input.ReadIndex(1));
             bench.sleep(300);
@@ -277,12 +277,12 @@ class RaftReadIndexTest {
             assertThat(bench.step(new Input.ReadIndex(2)).reads()).containsExactly(new ReadAnswer(2, new Ready(2)));
             bench.sleep(1);
             assertThat(bench.step(new Input.ReadIndex(3)).reads())
-                    .as("400 ms after the round began, 100 ms after it was answered")
+                    .as("400 ms after the round started, 100 ms after it was confirmed")
                     .isEmpty();
         }
 
         @Test
-        void isOverAfterAPause() {
+        void expiresDuringProcessPause() {
             CoreOnBench bench = ready(3, LEASE);
             bench.step(new Input.ReadIndex(1));
             confirm(bench, 2, 1);
@@ -291,7 +291,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void endsWhenTheMembershipChanges() {
+        void endsWhenMembershipChanges() {
             CoreOnBench bench = ready(3, LEASE);
             bench.step(new Input.ReadIndex(1));
             confirm(bench, 2, 1);
@@ -300,7 +300,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void isOverForTheTermOnceALeaderHasAskedAnotherToTakeOver() {
+        void isDisabledForRestOfTermAfterTimeoutNow() {
             CoreOnBench bench = ready(3, LEASE);
             bench.step(new Input.ReadIndex(1));
             confirm(bench, 2, 1);
@@ -312,11 +312,11 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void whoConfirmedALeaderVotesForNobodyMeanwhileWhateverItLearns() {
+        void followerGrantsNoVoteDuringLeaseEvenInLaterTerm() {
             CoreOnBench bench = follower(3, LEASE, 1);
             bench.sleep(1_000);
             bench.receive(new Message.LeadershipProbe(node(2), SELF, 2, 1));
-            bench.receive(new Message.PreVoteResponse(node(3), SELF, 8, false)); // a later term, late
+            bench.receive(new Message.PreVoteResponse(node(3), SELF, 8, false)); // a delayed response with a later term
             bench.sleep(499);
             assertThat(messages(bench.receiveVoteRequest(3, 8, at(1, 1)), Message.VoteResponse.class))
                     .noneMatch(Message.VoteResponse::granted);
@@ -327,7 +327,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void norForItself() {
+        void followerDoesNotCampaignDuringLease() {
             CoreOnBench bench = follower(3, LEASE, 1);
             bench.sleep(1_000);
             bench.receive(new Message.LeadershipProbe(node(2), SELF, 2, 1));
@@ -338,7 +338,7 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void whoHasJustStartedMayHaveConfirmedALeaderBefore() {
+        void restartedMemberGrantsNoVoteForOneElectionTimeout() {
             CoreOnBench bench = follower(3, LEASE, 1);
             bench.sleep(499);
             assertThat(bench.receiveVoteRequest(3, 2, at(1, 1)).messages()).isEmpty();
@@ -348,12 +348,12 @@ class RaftReadIndexTest {
         }
 
         @Test
-        void isShorterThanTheShortestElectionTimeoutByATenth() {
+        void mustBeTenPercentShorterThanMinimumElectionTimeout() {
             assertThatThrownBy(() -> SETTINGS.withReadLeaseMillis(451)).hasMessageContaining("lease");
         }
     }
 
-    /** A leader whose no-op, entry 2, is committed. */
+    /** Returns a leader whose no-op (entry 2) is committed. */
     private static CoreOnBench ready(int voters) {
         return ready(voters, SETTINGS);
     }

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** A member whose log is damaged gives it up and gets another, when its group can do without: decision 011. */
+/** Tests of how a member discards a corrupt log and is rebuilt, once its group can spare it (decision 011). */
 class RaftRebuildTest {
     private static final Membership THIRD_GIVES_UP = voters(1, 2, 3).with(node(3), Standing.RETURNING, 1);
 
@@ -25,7 +25,9 @@ class RaftRebuildTest {
         return new Message.RebuildRequest(node(from), SELF, term, 0);
     }
 
-    /** Everybody has answered within the last heartbeat, and again: so all are seen to keep up. */
+    /**
+     * Returns a leader whose followers have all responded in two consecutive rounds, so that they count as caught up.
+     */
     private static CoreOnBench calm(int voters) {
         CoreOnBench bench = settledLeader(voters, 1);
         bench.elapse(100);
@@ -36,12 +38,12 @@ class RaftRebuildTest {
     }
 
     @Nested
-    @DisplayName("the member whose log is damaged")
+    @DisplayName("the member with the corrupt log")
     class Damaged {
         private final CoreOnBench bench = follower(3, 1);
 
         @Test
-        void asksItsLeaderAgainAndAgain() {
+        void repeatsRebuildRequestEveryHeartbeatInterval() {
             bench.receiveAppend(2, 1, at(1, 1), 1);
             Message.RebuildRequest asking = new Message.RebuildRequest(SELF, node(2), 1, 0);
             assertThat(bench.step(new Input.Damaged()).messages()).containsExactly(asking);
@@ -53,17 +55,17 @@ class RaftRebuildTest {
         }
 
         @Test
-        void goesOnUntilItKnowsThatItsVoteIsGone() {
+        void keepsItsLogUntilReadmissionIsCommitted() {
             bench.step(new Input.Damaged());
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3).with(SELF, Standing.RETURNING, 1));
             bench.allDurable();
-            assertThat(bench.core.mustDiscardLog()).as("it may yet be cut off").isFalse();
+            assertThat(bench.core.mustDiscardLog()).as("the entry could still be truncated").isFalse();
             bench.receiveAppend(2, 1, at(2, 1), 2);
             assertThat(bench.core.mustDiscardLog()).isTrue();
         }
 
         @Test
-        void isNotToBeginAnewOnceMore() {
+        void rebuiltMemberDoesNotDiscardItsLogAgain() {
             HardState begun = HardState.recovering(1, Optional.empty(), HardState.nextIncarnation(0));
             CoreOnBench anew = restarted(3, begun);
             anew.receiveConfiguration(2, 1, LogPosition.ZERO, 1, voters(1, 2, 3).with(SELF, Standing.RETURNING, 1));
@@ -73,14 +75,14 @@ class RaftRebuildTest {
         }
 
         @Test
-        void handsOverFirstIfItLeads() {
+        void corruptLeaderTransfersLeadershipFirst() {
             CoreOnBench leading = calm(3);
             assertThat(messages(leading.step(new Input.Damaged()), Message.TimeoutNow.class))
                     .hasSize(1);
         }
 
         @Test
-        void andNotToOneWhoseLogIsDamagedToo() {
+        void corruptLeaderDoesNotTransferToCorruptFollower() {
             CoreOnBench leading = calm(3);
             leading.receive(new Message.RebuildRequest(node(2), SELF, 2, 0));
             leading.allDurable();
@@ -92,17 +94,17 @@ class RaftRebuildTest {
     }
 
     @Nested
-    @DisplayName("its leader")
+    @DisplayName("the leader")
     class Leader {
         @Test
-        void takesItsVoteWhenAllOthersAreAtHand() {
+        void approvesRebuildWhenAllOtherVotersAreAvailable() {
             CoreOnBench bench = calm(3);
             bench.receive(request(3, 2));
             assertThat(bench.membership()).isEqualTo(THIRD_GIVES_UP);
         }
 
         @Test
-        void notWhileOneOfThemLagsOrIsSilent() {
+        void defersRebuildWhileAnotherVoterLagsOrIsSilent() {
             CoreOnBench lagging = calm(3);
             lagging.propose(1);
             lagging.elapse(600);
@@ -120,11 +122,11 @@ class RaftRebuildTest {
             silent.allAccepted(2);
             silent.elapse(100);
             silent.allAccepted(2);
-            assertThat(silent.membership()).as("as soon as it is back").isEqualTo(THIRD_GIVES_UP);
+            assertThat(silent.membership()).as("approved as soon as the other voter is back").isEqualTo(THIRD_GIVES_UP);
         }
 
         @Test
-        void oneAfterTheOther() {
+        void rebuildsOneVoterAtATime() {
             CoreOnBench bench = calm(5);
             bench.receive(request(3, 2));
             bench.allDurable();
@@ -147,14 +149,14 @@ class RaftRebuildTest {
         }
 
         @Test
-        void neverOfTwo() {
+        void neverRebuildsOneOfTwoVoters() {
             CoreOnBench bench = calm(2);
             bench.receive(new Message.RebuildRequest(node(2), SELF, 2, 0));
             assertThat(bench.membership()).isEqualTo(voters(1, 2));
         }
 
         @Test
-        void neverWhenItsOwnLogIsDamaged() {
+        void neverApprovesRebuildWhileOwnLogIsCorrupt() {
             CoreOnBench bench = leader(3, 1);
             bench.allDurable();
             bench.receiveAccepted(2, 2);
@@ -164,26 +166,26 @@ class RaftRebuildTest {
         }
 
         @Test
-        void listensToItsOldLifeUntilTheNewOneSpeaksAndNoLonger() {
+        void acceptsOldIncarnationOnlyUntilNewOneResponds() {
             CoreOnBench bench = calm(3);
             bench.receive(request(3, 2));
             bench.allDurable();
             bench.allAccepted(2);
             bench.allAccepted(3);
             assertThat(bench.membership())
-                    .as("it is not admitted under its old name")
+                    .as("the old incarnation is not readmitted")
                     .isEqualTo(THIRD_GIVES_UP);
             assertThat(bench.peer(3).matchIndex()).isEqualTo(3);
             bench.receiveRejected(3, 3, LogPosition.ZERO, 1);
             assertThat(bench.peer(3).matchIndex()).isZero();
             bench.receiveAccepted(3, 3, 0);
             assertThat(bench.peer(3).matchIndex())
-                    .as("a late word of who has lost it all")
+                    .as("a late response from the old incarnation is ignored")
                     .isZero();
         }
 
         @Test
-        void soDoesTheNextOneThatKnowsTheNewNameFromTheLogOnly() {
+        void newLeaderAlsoAcceptsOldIncarnationUntilNewOneResponds() {
             HardState noted = new HardState(
                     2, Optional.empty(), 0, false, java.util.List.of(new Configuration(at(1, 1), THIRD_GIVES_UP)));
             CoreOnBench bench = restarted(3, noted, 1, 2);

@@ -17,16 +17,16 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** A member that has lost its disk: decision 008. */
+/** Tests of a member that has lost its disk (decision 008). */
 class RaftRecoveryTest {
     private static final long NEW_DISK = 77;
     private static final Membership WITHOUT_ITS_VOTE = voters(1, 2, 3).with(SELF, Standing.RETURNING, NEW_DISK);
 
     @Nested
-    @DisplayName("the member that has forgotten")
+    @DisplayName("the recovering member")
     class Forgetful {
         @Test
-        void givesNoVoteAndNoConsent() {
+        void grantsNoVoteOrPreVote() {
             CoreOnBench bench = recovering();
             assertThat(reply(bench.receiveVoteRequest(2, 7, at(9, 6))))
                     .isEqualTo(new Message.VoteResponse(SELF, node(2), 7, false));
@@ -35,7 +35,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void neverStandsForElection() {
+        void neverCampaigns() {
             CoreOnBench bench = recovering();
             assertThat(bench.step(new Input.Campaign()).messages()).isEmpty();
             bench.receiveAppend(2, 5, LogPosition.ZERO, 0);
@@ -44,7 +44,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void asksWhoLeadsForTheGroupMaySleepAndCountOnWhatItHad() {
+        void sendsPreVotesOnTimeoutToWakeQuiescedLeader() {
             CoreOnBench bench = recovering();
             Output asked = bench.timeOut();
             assertThat(asked.messages())
@@ -53,13 +53,16 @@ class RaftRecoveryTest {
                             new Message.PreVoteRequest(SELF, node(3), 1, LogPosition.ZERO));
             bench.receive(new Message.PreVoteResponse(node(2), SELF, 1, true));
             bench.receive(new Message.PreVoteResponse(node(3), SELF, 1, true));
-            assertThat(bench.role()).as("whoever would have it").isEqualTo(Role.FOLLOWER);
-            assertThat(bench.timeOut().messages()).as("it asks again").hasSize(2);
+            assertThat(bench.role()).as("it stays a follower even if the pre-votes are granted").isEqualTo(Role.FOLLOWER);
+            assertThat(bench.timeOut().messages()).as("it sends the pre-votes again").hasSize(2);
         }
 
-        /** Its group has moved since, and sleeps: without a question nobody would ever give it anything. */
+        /**
+         * The group may have been reassigned and quiesced in the meantime. Its leader would then never contact this
+         * member.
+         */
         @Test
-        void asksThoseToWhomThePartitionBelongsToday() {
+        void alsoSendsPreVotesToTargetVoters() {
             CoreOnBench bench = recovering();
             bench.step(new Input.Target(Set.of(SELF, node(5), node(6))));
             assertThat(bench.timeOut().messages())
@@ -68,7 +71,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void saysSoInEveryAnswerToALeader() {
+        void reportsItsIncarnationInEveryResponse() {
             CoreOnBench bench = recovering();
             assertThat(reply(bench.receiveAppend(2, 5, at(9, 5), 9)))
                     .isEqualTo(new Message.AppendRejected(SELF, node(2), 5, 9, LogPosition.ZERO, NEW_DISK));
@@ -77,7 +80,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void takesEachLeaderForTheOneItVotedFor() {
+        void recordsEachLeaderAsItsVote() {
             CoreOnBench bench = recovering();
             assertThat(bench.receiveAppend(2, 5, LogPosition.ZERO, 0)
                             .hardState()
@@ -87,11 +90,11 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void votesAgainOnceItKnowsThatTheEntryThatTookItsVoteIsCommitted() {
+        void votesAgainOnceReadmissionIsCommitted() {
             CoreOnBench bench = recovering();
             bench.receiveConfiguration(2, 5, LogPosition.ZERO, 0, WITHOUT_ITS_VOTE);
             bench.allDurable();
-            assertThat(bench.core.isRecovered()).as("it may yet be replaced").isFalse();
+            assertThat(bench.core.isRecovered()).as("the entry could still be overwritten").isFalse();
             Output known = bench.receiveAppend(2, 5, at(1, 5), 1);
             assertThat(known.hardState().orElseThrow().recovering()).isFalse();
             bench.sleep(600);
@@ -100,7 +103,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void orIsFollowedByAnotherChangeForTheLeaderMakesOneAtATime() {
+        void laterConfigurationImpliesReadmissionIsCommitted() {
             CoreOnBench bench = recovering();
             bench.receiveConfiguration(2, 5, LogPosition.ZERO, 0, WITHOUT_ITS_VOTE);
             bench.receiveConfiguration(2, 5, at(1, 5), 0, voters(1, 2, 3).with(SELF, Standing.VOTER, NEW_DISK));
@@ -108,9 +111,9 @@ class RaftRecoveryTest {
             assertThat(bench.core.isRecovered()).isTrue();
         }
 
-        /** Found by the simulator: a crash would leave it with the founding members. */
+        /** Found by the simulator: a crash would leave the member recovered but with the bootstrap membership. */
         @Test
-        void notBeforeThatEntryIsOnItsDisk() {
+        void staysRecoveringUntilReadmissionIsOnItsDisk() {
             CoreOnBench bench = recovering();
             bench.receiveConfiguration(2, 5, LogPosition.ZERO, 0, WITHOUT_ITS_VOTE);
             Output committed = bench.receiveAppend(2, 5, at(1, 5), 1);
@@ -122,7 +125,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void butNotInTheTermOfThatLeader() {
+        void doesNotVoteInTermOfReadmittingLeader() {
             CoreOnBench bench = recovering();
             bench.receiveConfiguration(2, 5, LogPosition.ZERO, 0, WITHOUT_ITS_VOTE);
             bench.allDurable();
@@ -133,7 +136,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void andNotForAnEntryThatNamesAnEarlierDisk() {
+        void ignoresReadmissionOfAnotherIncarnation() {
             CoreOnBench bench = recovering();
             bench.receiveConfiguration(
                     2, 5, LogPosition.ZERO, 0, voters(1, 2, 3).with(SELF, Standing.RETURNING, NEW_DISK + 1));
@@ -143,7 +146,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void whatItRemembersAgainItRemembersAfterARestart() { // found by the simulator
+        void staysRecoveredAfterRestart() { // found by the simulator
             CoreOnBench bench = recovering();
             bench.receiveConfiguration(2, 5, LogPosition.ZERO, 0, WITHOUT_ITS_VOTE);
             bench.allDurable();
@@ -158,10 +161,10 @@ class RaftRecoveryTest {
     }
 
     @Nested
-    @DisplayName("its leader")
+    @DisplayName("the leader")
     class ItsLeader {
         @Test
-        void takesItsVoteWhenItHearsOfTheNewDisk() {
+        void readmitsNewIncarnationAsReturningLearner() {
             CoreOnBench bench = settledLeader(3, 1);
             Output output = bench.receiveRejected(3, 2, LogPosition.ZERO, NEW_DISK);
             assertThat(output.append())
@@ -170,7 +173,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void withinTheTermToo() {
+        void resetsProgressOfNewIncarnationWithinTerm() {
             CoreOnBench bench = settledLeader(3, 1);
             assertThat(bench.peer(3).matchIndex()).isEqualTo(2);
             bench.receiveRejected(3, 2, LogPosition.ZERO, NEW_DISK);
@@ -179,7 +182,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void doesNotCountWhatItAcknowledgesUntilThen() {
+        void doesNotCountNewIncarnationForCommit() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.propose(1);
             bench.allDurable();
@@ -188,7 +191,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void norTakesItForASignThatAMajorityIsThere() {
+        void doesNotCountNewIncarnationForQuorumCheck() {
             CoreOnBench bench = settledLeader(3, 1);
             for (int i = 0; i < 16; i++) {
                 bench.elapse(100);
@@ -198,7 +201,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void makesItAVoterAgainWhenItHasCaughtUp() {
+        void promotesReturningMemberWhenItHasCaughtUp() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.receiveRejected(3, 2, LogPosition.ZERO, NEW_DISK);
             bench.allDurable();
@@ -212,7 +215,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void leavesALearnerALearner() {
+        void readmitsLearnerAsLearner() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.change(new MembershipChange.Demote(node(3)));
             bench.allDurable();
@@ -222,7 +225,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void doesNotListenToWhatTheOldDiskHadSaid() {
+        void ignoresResponsesFromOldIncarnation() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.receiveRejected(3, 2, LogPosition.ZERO, NEW_DISK);
             bench.receiveAccepted(3, 3, 0);
@@ -230,7 +233,7 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void waitsWithItAsWithEveryChange() {
+        void readmissionWaitsForPendingChange() {
             CoreOnBench bench = settledLeader(5, 1);
             bench.change(new MembershipChange.Remove(node(5)));
             assertThat(bench.receiveRejected(3, 2, LogPosition.ZERO, NEW_DISK).append())
@@ -243,13 +246,13 @@ class RaftRecoveryTest {
         }
 
         @Test
-        void doesNotSleepWhileItIsOnItsWayBack() {
+        void doesNotQuiesceWhileMemberIsReturning() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.receiveRejected(3, 2, LogPosition.ZERO, NEW_DISK);
             bench.elapse(600);
             bench.allDurable();
             bench.allAccepted(2);
-            bench.receiveAccepted(3, 3, NEW_DISK); // a long round: not yet promoted
+            bench.receiveAccepted(3, 3, NEW_DISK); // the round took too long, so it is not promoted yet
             assertThat(messages(bench.elapse(100), Message.Quiesce.class)).isEmpty();
         }
     }

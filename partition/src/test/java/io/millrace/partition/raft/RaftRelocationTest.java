@@ -14,7 +14,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** What a leader does about the members that its group shall have (decision 018). */
+/** Tests of how a leader reassigns its group to the target members (decision 018). */
 class RaftRelocationTest {
     private static Input.Target target(int... ids) {
         TreeSet<NodeId> target = new TreeSet<>();
@@ -25,13 +25,13 @@ class RaftRelocationTest {
     }
 
     @Test
-    void itTakesOneStepAfterTheOtherAsEachIsCommitted() {
+    void takesNextStepWhenPreviousIsCommitted() {
         CoreOnBench bench = settledLeader(3, 1);
         bench.step(target(1, 2, 4));
         assertThat(bench.membership()).isEqualTo(voters(1, 2, 3).with(node(4), Standing.LEARNER, 0));
         bench.allDurable();
         bench.allAccepted(2, 3);
-        assertThat(bench.membership()).as("the learner has nothing yet").hasToString("1, 2, 3, 4 learner");
+        assertThat(bench.membership()).as("the learner has not caught up yet").hasToString("1, 2, 3, 4 learner");
         bench.allAccepted(4);
         assertThat(bench.membership()).isEqualTo(voters(1, 2, 3, 4));
         bench.allDurable();
@@ -45,7 +45,7 @@ class RaftRelocationTest {
     }
 
     @Test
-    void whoIsSilentHoldsNobodyUpThoughNobodyElseSpeaks() {
+    void silentLearnerDoesNotBlockNextLearner() {
         CoreOnBench bench = settledLeader(1, 1);
         bench.step(target(1, 4, 5));
         bench.allDurable();
@@ -57,7 +57,7 @@ class RaftRelocationTest {
     }
 
     @Test
-    void aLeaderThatShallNotBeAMemberHandsOver() {
+    void leaderOutsideTargetTransfersLeadership() {
         CoreOnBench bench = settledLeader(3, 1);
         bench.step(target(2, 3));
         assertThat(bench.membership()).isEqualTo(voters(1, 2, 3));
@@ -68,7 +68,7 @@ class RaftRelocationTest {
     }
 
     @Test
-    void ifThatFailsItTriesAnotherButNotAtOnce() {
+    void failedTransferIsRetriedAfterBackoff() {
         CoreOnBench bench = settledLeader(3, 1);
         bench.step(target(2, 3));
         bench.allAccepted(2, 3);
@@ -86,7 +86,7 @@ class RaftRelocationTest {
     }
 
     @Test
-    void aGroupWithPermanentLearnersGrowsOnlyWhenAllNewVotersHaveCaughtUp() {
+    void groupWithPermanentLearnersGrowsOnlyWhenAllNewVotersHaveCaughtUp() {
         CoreOnBench bench = settledLeader(1, 1);
         bench.step(new Input.Members(target(1, 2, 3).voters(), target(4).voters()));
         for (int i = 0; i < 5; i++) {
@@ -102,7 +102,7 @@ class RaftRelocationTest {
     }
 
     @Test
-    void aGroupWithPermanentLearnersDemotesAReplacedVoter() {
+    void groupWithPermanentLearnersDemotesReplacedVoter() {
         CoreOnBench bench = settledLeader(3, 1);
         bench.step(new Input.Members(target(1, 2, 4).voters(), target(3).voters()));
         for (int i = 0; i < 5; i++) {
@@ -113,7 +113,7 @@ class RaftRelocationTest {
     }
 
     @Test
-    void whatWasSaidToAFollowerCountsWhenItLeads() {
+    void targetSetOnFollowerAppliesWhenItBecomesLeader() {
         CoreOnBench bench = follower(3, 1);
         bench.step(target(1, 2, 3, 4));
         assertThat(bench.membership()).isEqualTo(voters(1, 2, 3));
@@ -124,14 +124,14 @@ class RaftRelocationTest {
     }
 
     @Test
-    void nothingIsBegunBeforeAnEntryOfTheTermIsCommitted() {
+    void noChangeStartsBeforeEntryOfTermIsCommitted() {
         CoreOnBench bench = leader(3, 1);
         bench.step(target(1, 2, 4));
         assertThat(bench.membership()).isEqualTo(voters(1, 2, 3));
     }
 
     @Test
-    void aGroupWakesForItAndSleepsWhenItIsDone() {
+    void groupWakesForReassignmentAndQuiescesAfterwards() {
         RaftSettings settings = CoreOnBench.SETTINGS.withQuiesceAfterMillis(100);
         CoreOnBench bench = leader(1, settings, 1);
         bench.allDurable();
@@ -149,13 +149,13 @@ class RaftRelocationTest {
         assertThat(bench.core.isQuiesced()).isTrue();
     }
 
-    /** What is asked for is read. */
+    /** Completes all replication requests in the output. */
     private static void sendAll(CoreOnBench bench, Output output) {
         output.replicate().forEach(asked -> sendAll(bench, bench.sent(asked, asked.lastIndex(), 1)));
     }
 
     @Test
-    void aGroupThatWaitsForAMemberDoesNotSleep() {
+    void groupDoesNotQuiesceWhileReassignmentIsPending() {
         RaftSettings settings = CoreOnBench.SETTINGS.withQuiesceAfterMillis(100);
         CoreOnBench bench = leader(1, settings, 1);
         bench.allDurable();
@@ -169,7 +169,7 @@ class RaftRelocationTest {
     }
 
     @Test
-    void aLearnerOfAnEarlierTargetGoes() {
+    void learnerFromEarlierTargetIsRemoved() {
         CoreOnBench bench = settledLeader(3, 1);
         bench.step(target(1, 2, 4));
         bench.allDurable();
@@ -179,7 +179,7 @@ class RaftRelocationTest {
     }
 
     @Test
-    void withoutATargetThingsStayAsTheyAre() {
+    void emptyTargetLeavesMembershipUnchanged() {
         CoreOnBench bench = settledLeader(3, 1);
         bench.step(target(1, 2, 4));
         bench.step(new Input.Target(Set.of()));

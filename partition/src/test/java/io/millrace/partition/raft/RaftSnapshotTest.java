@@ -18,7 +18,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** §5: the beginning of a log goes, and who needs it gets what stands for it. */
+/** Tests of log prefix truncation and snapshot transfer (§5). */
 class RaftSnapshotTest {
     private static final Payload SNAPSHOT = snapshotAt(at(4, 1), 100);
     private static final SnapshotId ID = SnapshotCodec.idOf(SNAPSHOT);
@@ -30,10 +30,10 @@ class RaftSnapshotTest {
     }
 
     @Nested
-    @DisplayName("the beginning of a log")
+    @DisplayName("prefix truncation")
     class Beginning {
         @Test
-        void goesOnlyAsFarAsIsCommittedAndOnDisk() {
+        void isLimitedToCommittedAndDurableEntries() {
             CoreOnBench bench = follower(3, 1, 1, 1);
             bench.receiveAppend(2, 1, at(3, 1), 2, 1);
             assertThat(bench.step(new Input.Trim(4)).trimTo()).as("committed").hasValue(2);
@@ -45,21 +45,21 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void isSomewhereElseOnceItIsGone() {
+        void movesLogStart() {
             CoreOnBench bench = settledLeader(3, 1, 1, 1);
             bench.step(new Input.Trimmed(at(2, 1)));
             assertThat(bench.core.status().logStart()).isEqualTo(at(2, 1));
-            assertThat(bench.step(new Input.Trim(2)).trimTo()).as("it is gone").isEmpty();
+            assertThat(bench.step(new Input.Trim(2)).trimTo()).as("already truncated").isEmpty();
         }
 
         @Test
-        void thatIsNotCommittedIsNeverGone() {
+        void ofUncommittedEntriesStopsMember() {
             CoreOnBench bench = follower(3, 1, 1, 1);
             assertThatThrownBy(() -> bench.step(new Input.Trimmed(at(2, 1)))).isInstanceOf(IllegalStateException.class);
         }
 
         @Test
-        void mayGoWhileItIsReadToBeSent() {
+        void mayRaceWithReplicationRead() {
             CoreOnBench bench = settledLeader(3, 1, 1, 1);
             Output.Replicate asked = new Output.Replicate(node(2), 2, at(0, 0), 1, 4, 1_000);
             bench.step(new Input.Trimmed(at(2, 1)));
@@ -73,7 +73,7 @@ class RaftSnapshotTest {
     class Leader {
         private final CoreOnBench bench = trimmedLeader();
 
-        /** Of term 2; its log begins after 4, and ends with its no-op, 7. */
+        /** Returns a leader of term 2 whose log starts after index 4 and ends with its no-op at index 7. */
         private static CoreOnBench trimmedLeader() {
             CoreOnBench bench = leaderWithNothingToSend();
             bench.step(new Input.Trimmed(at(4, 1)));
@@ -92,7 +92,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void sendsTheSnapshotToWhomItsLogIsOfNoUse() {
+        void sendsSnapshotToFollowerWithEmptyLog() {
             Output output = restartedEmpty(3);
             assertThat(output.sendSnapshot()).containsExactly(new Output.SendSnapshot(node(3), 2, at(4, 1), 0));
             assertThat(CoreOnBench.maybeAskedFor(output, 3)).isEmpty();
@@ -101,7 +101,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void alsoIfAllThatTheLogsMayShareIsBeforeItsStart() {
+        void sendsSnapshotIfLastPossibleMatchIsBeforeLogStart() {
             CoreOnBench other = leaderWithNothingToSend();
             Output.Replicate asked = CoreOnBench.askedFor(other.receiveRejected(3, 7, at(6, 1), 99), 3);
             other.sent(asked, 7, 0);
@@ -110,7 +110,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void sendsNoMorePiecesThanOneAtATime() {
+        void sendsOneChunkAtATime() {
             Output asked = restartedEmpty(3);
             bench.step(new Input.SnapshotSent(node(3), 2, true));
             assertThat(bench.propose(10).sendSnapshot()).isEmpty();
@@ -124,7 +124,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void sendsOneAgainAfterAHeartbeatIfNothingIsHeardOfIt() {
+        void resendsUnacknowledgedChunkAfterHeartbeat() {
             restartedEmpty(3);
             bench.step(new Input.SnapshotSent(node(3), 2, true));
             Output later = bench.elapse(SETTINGS.heartbeatMillis());
@@ -133,7 +133,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void sendsNothingOfItToWhoIsSilent() {
+        void sendsNoChunksToSilentFollower() {
             restartedEmpty(3);
             bench.step(new Input.SnapshotSent(node(3), 2, true));
             bench.receiveAccepted(2, 7);
@@ -145,7 +145,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void goesOnWhereAnEarlierLeaderWasInterrupted() {
+        void resumesTransferStartedByEarlierLeader() {
             restartedEmpty(3);
             bench.step(new Input.SnapshotSent(node(3), 2, true));
             assertThat(received(SIZE - 1).sendSnapshot())
@@ -153,7 +153,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void asksWithAnEmptyPieceWhetherWhatWasReceivedIsInUse() {
+        void probesWithEmptyChunkAfterCompleteTransfer() {
             restartedEmpty(3);
             bench.step(new Input.SnapshotSent(node(3), 2, true));
             assertThat(received(SIZE).sendSnapshot()).isEmpty();
@@ -164,7 +164,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void beginsAnewIfItTrimsAgainMeanwhile() {
+        void restartsTransferAfterAnotherPrefixTruncation() {
             restartedEmpty(3);
             bench.step(new Input.SnapshotSent(node(3), 2, true));
             received(40);
@@ -172,11 +172,11 @@ class RaftSnapshotTest {
             assertThat(bench.step(new Input.Trimmed(at(6, 1))).sendSnapshot())
                     .containsExactly(new Output.SendSnapshot(node(3), 2, at(6, 1), 0));
             bench.step(new Input.SnapshotSent(node(3), 2, true));
-            assertThat(received(60).sendSnapshot()).as("of the old one").isEmpty();
+            assertThat(received(60).sendSnapshot()).as("progress on the old snapshot is ignored").isEmpty();
         }
 
         @Test
-        void goesOnWithEntriesOnceTheSnapshotIsOnItsDisk() {
+        void resumesReplicationOnceSnapshotIsDurable() {
             restartedEmpty(3);
             bench.step(new Input.SnapshotSent(node(3), 2, true));
             received(SIZE);
@@ -186,12 +186,12 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void doesNotHurryWhomItAlreadyGaveEverything() {
+        void doesNotResendWhileFollowerInstallsSnapshot() {
             restartedEmpty(3);
             bench.step(new Input.SnapshotSent(node(3), 2, true));
             received(SIZE);
             assertThat(bench.receiveAccepted(3, 0, 99).sendSnapshot())
-                    .as("its disk is not done")
+                    .as("the follower is still writing the snapshot")
                     .isEmpty();
         }
     }
@@ -209,7 +209,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void saysHowMuchItHasOfTheSnapshot() {
+        void reportsReceivedBytes() {
             CoreOnBench bench = follower(3);
             assertThat(reply(receive(bench, 0, 40))).isEqualTo(has(40));
             assertThat(reply(receive(bench, 60, 10))).as("a gap").isEqualTo(has(40));
@@ -218,7 +218,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void forgetsTheBeginningOfOneWhenAnotherComes() {
+        void discardsPartialSnapshotWhenAnotherArrives() {
             CoreOnBench bench = follower(3);
             receive(bench, 0, 40);
             SnapshotId other = SnapshotCodec.idOf(snapshotAt(at(6, 2), 9));
@@ -229,7 +229,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void takesItForItsLogOnceItIsWhole() {
+        void installsCompleteSnapshot() {
             CoreOnBench bench = follower(3, 1, 1);
             receive(bench, 0, SIZE - 1);
             Output output = receive(bench, SIZE - 1, 1);
@@ -240,13 +240,13 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void acknowledgesNothingOfItBeforeItIsOnItsDisk() {
+        void acknowledgesSnapshotOnlyWhenDurable() {
             CoreOnBench bench = follower(3, 1, 1);
             long before = bench.core.logEpoch();
             receive(bench, 0, SIZE);
             assertThat(reply(bench.receiveAppend(2, 3, at(4, 1), 4))).isEqualTo(accepted(0));
             assertThat(bench.durable(before, at(2, 1)).messages())
-                    .as("of the old log")
+                    .as("a report about the old log is ignored")
                     .isEmpty();
             assertThat(bench.receiveAppend(2, 3, at(4, 1), 4, 3).messages()).isEmpty();
             assertThat(reply(bench.durable(bench.core.logEpoch(), at(4, 1)))).isEqualTo(accepted(4));
@@ -258,26 +258,26 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void keepsALogThatHasThePosition() {
+        void keepsLogThatContainsSnapshotPosition() {
             CoreOnBench bench = follower(3, 1, 1, 1, 1, 1);
             Output output = receive(bench, 0, SIZE);
             assertThat(output.install()).isEmpty();
             assertThat(reply(output)).isEqualTo(accepted(4));
             assertThat(bench.core.commitIndex())
-                    .as("a snapshot is of what is committed")
+                    .as("a snapshot covers only committed entries")
                     .isEqualTo(4);
             assertThat(bench.core.status().lastPosition()).isEqualTo(at(5, 1));
         }
 
         @Test
-        void dropsALogThatIsLongerAndHasAnotherEntryThere() {
+        void discardsLongerLogThatConflictsAtSnapshotPosition() {
             CoreOnBench bench = follower(3, 1, 1, 1, 2, 2, 2);
             assertThat(receive(bench, 0, SIZE).install()).isPresent();
             assertThat(bench.core.status().lastPosition()).isEqualTo(at(4, 1));
         }
 
         @Test
-        void goesByTheConfigurationInIt() {
+        void adoptsConfigurationOfSnapshot() {
             CoreOnBench bench = follower(3);
             Snapshot snapshot = new Snapshot(at(4, 1), 0, new Configuration(at(3, 1), voters(1, 2)), Payload.EMPTY);
             Payload bytes = SnapshotCodec.encode(snapshot);
@@ -286,7 +286,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void ofWhatTheOldLogSaidItKeepsNoteUntilThatIsOffTheDisk() {
+        void keepsOldConfigurationsUntilInstallIsDurable() {
             CoreOnBench bench = follower(3);
             bench.receiveConfiguration(2, 3, LogPosition.ZERO, 0, voters(1, 2, 3, 4));
             receive(bench, 0, SIZE);
@@ -294,12 +294,12 @@ class RaftSnapshotTest {
                     .hardState()
                     .orElseThrow();
             assertThat(CoreOnBench.restarted(3, noted, 3).membership())
-                    .as("a crash brought the old log back")
+                    .as("a crash restored the old log")
                     .isEqualTo(voters(1, 2, 3, 4));
         }
 
         @Test
-        void tellsALeaderOfAnEarlierTermThatItsTimeIsOver() {
+        void respondsToStaleLeaderWithLaterTerm() {
             CoreOnBench bench = follower(3, 5);
             Output output = receive(bench, 0, SIZE);
             assertThat(output.install()).isEmpty();
@@ -307,7 +307,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void doesNotBeginWithOneThatIsTooLarge() {
+        void ignoresOversizedSnapshot() {
             CoreOnBench bench = follower(3);
             SnapshotId huge = new SnapshotId(at(4, 1), Integer.MAX_VALUE, 1);
             assertThat(reply(bench.receive(
@@ -316,7 +316,7 @@ class RaftSnapshotTest {
         }
 
         @Test
-        void beginsAnewWithOneThatWasDamagedOnItsWay() {
+        void restartsTransferOfCorruptSnapshot() {
             CoreOnBench bench = follower(3);
             byte[] bytes = SNAPSHOT.toByteArray();
             bytes[SIZE / 2] ^= 1;
@@ -328,7 +328,7 @@ class RaftSnapshotTest {
     }
 
     @Test
-    void theBytesOfASnapshotAreThoseOfThatSnapshotOrNone() {
+    void codecRoundTripsAndRejectsCorruptOrTruncatedBytes() {
         Snapshot snapshot = SnapshotCodec.decode(SNAPSHOT);
         assertThat(SnapshotCodec.encode(snapshot)).isEqualTo(SNAPSHOT);
         assertThat(snapshot.nextOffset()).isEqualTo(17);
@@ -343,13 +343,13 @@ class RaftSnapshotTest {
     }
 
     @Test
-    void aMemberThatLostItsDiskMayVoteOnceASnapshotThatNamesTheNewOneIsOnIt() {
+    void recoveringMemberVotesOnceSnapshotWithItsIncarnationIsDurable() {
         CoreOnBench bench = CoreOnBench.restarted(3, HardState.recovering(0, Optional.empty(), 77));
         Membership readmitted = voters(1, 2, 3).with(SELF, Membership.Standing.RETURNING, 77);
         Payload bytes =
                 SnapshotCodec.encode(new Snapshot(at(4, 1), 0, new Configuration(at(3, 1), readmitted), Payload.EMPTY));
         bench.receive(new Message.InstallSnapshot(node(2), SELF, 3, SnapshotCodec.idOf(bytes), 0, bytes));
-        assertThat(bench.core.isRecovered()).as("a crash would take it away").isFalse();
+        assertThat(bench.core.isRecovered()).as("the snapshot is not durable yet").isFalse();
         bench.allDurable();
         assertThat(bench.core.isRecovered()).isTrue();
     }

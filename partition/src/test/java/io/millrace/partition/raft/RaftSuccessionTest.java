@@ -10,13 +10,16 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A leader that hands over because another member can serve better. */
+/** Tests of automatic leadership transfers to a member that can serve the group better. */
 class RaftSuccessionTest {
     private static final long REST_MILLIS = 10_000;
 
     private final CoreOnBench bench = settledLeader(3, 1);
 
-    /** Members 2 and 3 answer every 100 ms that they have everything; for so long, or until somebody is told to stand. */
+    /**
+     * Advances time while the given members acknowledge the whole log every 100 ms. Stops early when the leader sends
+     * {@code TimeoutNow}.
+     */
     private List<Message.TimeoutNow> elapse(long millis, int... answering) {
         List<Message.TimeoutNow> told = new ArrayList<>();
         for (long passed = 0; passed < millis && told.isEmpty(); passed += 100) {
@@ -33,7 +36,7 @@ class RaftSuccessionTest {
     }
 
     @Test
-    void whatTheOthersHaveCommittedIsNotOnTheOwnDiskAnElectionTimeoutLater() {
+    void transfersWhenOwnDiskLagsCommitByElectionTimeout() {
         elapse(REST_MILLIS, 2, 3);
         bench.propose(1);
         bench.allAccepted(2, 3);
@@ -44,7 +47,7 @@ class RaftSuccessionTest {
     }
 
     @Test
-    void aDiskThatIsBehindAndKeepsMovingIsGoodEnough() {
+    void laggingDiskThatMakesProgressCausesNoTransfer() {
         elapse(REST_MILLIS, 2, 3);
         bench.propose(1);
         bench.allAccepted(2, 3);
@@ -53,24 +56,24 @@ class RaftSuccessionTest {
             bench.propose(1);
             bench.allAccepted(2, 3);
             assertThat(elapse(400, 2, 3)).isEmpty();
-            bench.durable(0, all); // and never the last one
+            bench.durable(0, all); // always one entry behind
         }
         assertThat(bench.role()).isEqualTo(Role.LEADER);
     }
 
     @Test
-    void aProcessThatStoodStillDoesNotTakeItsDiskForSlow() {
+    void processPauseIsNotMistakenForSlowDisk() {
         elapse(REST_MILLIS, 2, 3);
         bench.propose(1);
         bench.allAccepted(2, 3);
         elapse(100, 2, 3);
         assertThat(messages(bench.elapse(3_000), Message.TimeoutNow.class)).isEmpty();
-        ownDiskHasEverything(); // this was waiting behind
+        ownDiskHasEverything(); // this report was queued during the pause
         assertThat(elapse(3_000, 2, 3)).isEmpty();
     }
 
     @Test
-    void whoHasJustBegunToLeadWaits() {
+    void newLeaderDoesNotTransferDuringCooldown() {
         assertThat(messages(bench.step(new Input.StepAside()), Message.TimeoutNow.class))
                 .isEmpty();
         assertThat(elapse(REST_MILLIS, 2, 3)).isEmpty();
@@ -79,7 +82,7 @@ class RaftSuccessionTest {
     }
 
     @Test
-    void nobodyIsAskedWhoIsSilentOrLacksWhatIsCommitted() {
+    void silentOrLaggingVoterIsNotSelected() {
         elapse(REST_MILLIS, 2, 3);
         bench.propose(1);
         ownDiskHasEverything();
@@ -97,7 +100,7 @@ class RaftSuccessionTest {
     }
 
     @Test
-    void whoWouldNotTakeOverIsNotAskedNextTimeAndNothingHappensInBetween() {
+    void failedTransferIsFollowedByCooldownAndDifferentTarget() {
         elapse(REST_MILLIS, 2, 3);
         assertThat(messages(bench.step(new Input.StepAside()), Message.TimeoutNow.class))
                 .containsExactly(new Message.TimeoutNow(SELF, node(2), 2));
@@ -114,7 +117,7 @@ class RaftSuccessionTest {
     }
 
     @Test
-    void aSlowDiskCostsNoMoreThanOneLookAHeartbeatWhileNobodyCanTakeOver() {
+    void slowDiskWithoutCandidateDoesNotBusyLoop() {
         bench.propose(1);
         bench.receiveAccepted(2, 3);
         bench.receiveAccepted(3, 2);

@@ -17,14 +17,14 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** Leadership transfer, §3.10. */
+/** Tests of leadership transfer (§3.10). */
 class RaftTransferTest {
 
     @Nested
     @DisplayName("§3.10, the prior leader")
     class PriorLeader {
         @Test
-        void tellsATargetThatHasEverythingToStandAtOnce() {
+        void sendsTimeoutNowImmediatelyToUpToDateTarget() {
             CoreOnBench bench = settledLeader(3, 1);
             Output output = bench.step(new Input.TransferLeadership(node(2)));
             assertThat(output.answer()).contains(new Answer.TransferBegun());
@@ -32,7 +32,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void andOneThatLacksEntriesOnlyWhenItHasThem() {
+        void sendsTimeoutNowOnlyAfterTargetCatchesUp() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.propose(1, 1);
             assertThat(messages(bench.step(new Input.TransferLeadership(node(2))), Message.TimeoutNow.class))
@@ -46,7 +46,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void saysItAgainWithEachAnswerBecauseTheMessageMayBeLost() {
+        void resendsTimeoutNowOnEveryResponse() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.step(new Input.TransferLeadership(node(2)));
             bench.elapse(100);
@@ -55,7 +55,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void takesNoProposalsAndChangesNoMembersMeanwhile() {
+        void rejectsProposalsAndMembershipChangesDuringTransfer() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.step(new Input.TransferLeadership(node(2)));
             assertThat(bench.core.mayPropose(2)).isFalse();
@@ -65,7 +65,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void goesOnAfterAnElectionTimeoutIfNothingCameOfIt() {
+        void abortsTransferAfterElectionTimeout() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.step(new Input.TransferLeadership(node(2)));
             for (int i = 0; i < 10; i++) {
@@ -78,7 +78,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void wakesUpInTimeToDoSo() {
+        void setsDeadlineToAbortTransferOnTime() {
             CoreOnBench bench = settledLeader(1, 1);
             bench.change(new AddLearner(node(2)));
             bench.allDurable();
@@ -96,7 +96,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void votesForTheTargetAndIsAFollower() {
+        void votesForTargetAndBecomesFollower() {
             CoreOnBench bench = settledLeader(3, 1);
             bench.step(new Input.TransferLeadership(node(2)));
             Output output = bench.receive(new Message.VoteRequest(node(2), SELF, 3, at(2, 2), true));
@@ -106,7 +106,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void refusesWhatCannotBe() {
+        void rejectsInvalidTransfers() {
             assertThat(transfer(follower(3, 1), 2)).isEqualTo(refused(TransferRefusal.NOT_LEADER));
             CoreOnBench bench = settledLeader(3, 1);
             assertThat(transfer(bench, 1)).isEqualTo(refused(TransferRefusal.UNCHANGED));
@@ -121,7 +121,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void whoRemovesItselfHandsOverToTheVoterThatHasMost() {
+        void removedLeaderTransfersToMostUpToDateVoter() {
             CoreOnBench bench = settledLeader(4, 1);
             bench.change(new Remove(SELF));
             bench.propose(1);
@@ -137,7 +137,7 @@ class RaftTransferTest {
     @DisplayName("§3.10, the target")
     class Target {
         @Test
-        void standsWithoutAPreVoteAndSaysWhy() {
+        void campaignsWithoutPreVoteAndMarksRequestAsTransfer() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 1);
             Output output = bench.receive(new Message.TimeoutNow(node(2), SELF, 1));
@@ -149,7 +149,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void anOrderOfAnEarlierTermOrOfWhoDoesNotLeadIsIgnored() {
+        void ignoresTimeoutNowFromStaleTermOrNonLeader() {
             CoreOnBench bench = follower(3, 1, 2);
             bench.receiveAppend(2, 2, at(2, 2), 1);
             bench.receive(new Message.TimeoutNow(node(3), SELF, 1));
@@ -158,7 +158,7 @@ class RaftTransferTest {
         }
 
         @Test
-        void soIsOneToWhoHasNoVote() {
+        void nonVoterIgnoresTimeoutNow() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveConfiguration(2, 1, at(1, 1), 1, voters(2, 3));
             bench.receiveAppend(2, 1, at(2, 1), 2);
@@ -168,10 +168,10 @@ class RaftTransferTest {
     }
 
     @Nested
-    @DisplayName("§4.2.3, the others")
+    @DisplayName("§4.2.3, the other voters")
     class Others {
         @Test
-        void voteThoughTheyHearALeaderBecauseItAskedForIt() {
+        void grantTransferVoteDespiteLiveLeader() {
             CoreOnBench bench = follower(3, 1);
             bench.receiveAppend(2, 1, at(1, 1), 1);
             assertThat(bench.receiveVoteRequest(3, 2, at(1, 1)).messages()).isEmpty();

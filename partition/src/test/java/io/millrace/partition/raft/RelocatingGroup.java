@@ -14,8 +14,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A group whose members change, without its log: {@link Relocation} says how it goes on, and who has all that is committed is a set. Something is
- * committed in each tick in which a majority of the voters can be reached. For simulations of those that ask groups to move.
+ * A model of a group during reassignment, for simulations of the components that request reassignments. It has no log:
+ * {@link Relocation} chooses the steps, and a set tracks which members have all committed entries. Every tick in which
+ * a majority of the voters is reachable commits an entry.
  */
 public final class RelocatingGroup {
     private static final int CATCH_UP_TICKS_MAX = 6;
@@ -23,11 +24,11 @@ public final class RelocatingGroup {
 
     private Membership present;
     private NavigableSet<NodeId> target;
-    /** Which wish {@link #target} is. */
+    /** The index of the request that set {@link #target}. */
     private long targetIndex = NEVER_ASKED;
 
     private @Nullable NodeId leader;
-    /** Members that have all that is committed. */
+    /** The members that have all committed entries. */
     private final Set<NodeId> complete;
 
     private final Map<NodeId, Integer> ticksBehind = new HashMap<>();
@@ -50,12 +51,12 @@ public final class RelocatingGroup {
         return !present.learners().isEmpty();
     }
 
-    /** The broker of its leader. */
+    /** Returns the id of the leader's broker. */
     public Optional<Integer> leader() {
         return Optional.ofNullable(leader).map(NodeId::value);
     }
 
-    /** Its leader hears where it shall be; an older wish than the one that it has means nothing. */
+    /** Sets the target brokers, unless a later request has already been received. */
     public void asked(List<Integer> brokers, long index) {
         if (index > targetIndex) {
             target = nodes(brokers);
@@ -63,7 +64,7 @@ public final class RelocatingGroup {
         }
     }
 
-    /** The wish that is fulfilled; empty if one is not, or none ever was. */
+    /** Returns the index of the completed request, or empty if a reassignment is in progress or none was requested. */
     public OptionalLong done() {
         return leader != null && targetIndex != NEVER_ASKED && Relocation.isDone(present, target)
                 ? OptionalLong.of(targetIndex)
@@ -71,9 +72,9 @@ public final class RelocatingGroup {
     }
 
     /**
-     * Time passes.
+     * Advances the model by one tick.
      *
-     * @throws IllegalStateException if a leader would be elected that lacks something that is committed
+     * @throws IllegalStateException if the new leader would lack committed entries
      */
     public void tick(IntPredicate up, Random random) {
         Set<NodeId> reachable = present.members().keySet().stream()
@@ -106,13 +107,12 @@ public final class RelocatingGroup {
                 .filter(node -> present.isVoter(node) && complete.contains(node))
                 .toList();
         if (able.isEmpty()) {
-            throw new IllegalStateException("of " + present.voters() + " a majority is up, " + reachable
-                    + ", and none of it has what is committed: only " + complete);
+            throw new IllegalStateException("a majority " + reachable + " of the voters " + present.voters() + " is up, but only " + complete + " have all committed entries");
         }
         return able.get(random.nextInt(able.size()));
     }
 
-    /** Who is away lacks it from then on. */
+    /** Commits an entry. Members that do not receive it fall behind. */
     private void commit(Set<NodeId> listening, Random random) {
         for (NodeId node : present.members().keySet()) {
             if (!listening.contains(node) && complete.remove(node)) {

@@ -19,14 +19,14 @@ class RelocationTest {
     private static final int STEPS_MAX = 100;
 
     @Test
-    void aReplicaIsReplacedByAnother() {
+    void replacesOneReplica() {
         Walk walk = new Walk(1, voters(1, 2, 3), 1, 2, 4);
         assertThat(walk.toItsEnd())
                 .containsExactly("add 4", "1, 2, 3, 4 learner", "promote 4", "1, 2, 3, 4", "remove 3", "1, 2, 4");
     }
 
     @Test
-    void allOfThemAreReplacedByOthersAndNeverAreThereMoreThanOneTooMany() {
+    void replacesAllReplicasWithAtMostOneSurplusVoter() {
         Walk walk = new Walk(1, voters(1, 2, 3), 4, 5, 6);
         assertThat(walk.toItsEnd().stream().filter(line -> !line.contains(",")))
                 .containsExactly(
@@ -38,19 +38,19 @@ class RelocationTest {
                         "remove 3",
                         "add 6",
                         "promote 6",
-                        "hand over",
+                        "transfer leadership",
                         "remove 1");
     }
 
     @Test
-    void whoIsAwayGoesFirst() {
+    void removesUnavailableVoterFirst() {
         Walk walk = new Walk(1, voters(1, 2, 3), 4, 5, 6);
         walk.away.add(node(3));
         assertThat(walk.toItsEnd()).contains("remove 3", "remove 2").containsSubsequence("remove 3", "remove 2");
     }
 
     @Test
-    void nobodyGoesIfThoseWhoStayCouldNotCommitIt() {
+    void doesNotRemoveVoterIfRemainingOnesCannotCommit() {
         Walk walk = new Walk(1, voters(1, 2, 3), 1, 2);
         walk.away.add(node(2));
         assertThat(walk.step()).isEmpty();
@@ -59,7 +59,7 @@ class RelocationTest {
     }
 
     @Test
-    void aNewcomerThatIsAwayHoldsTheOthersNotUp() {
+    void unavailableLearnerDoesNotBlockOthers() {
         Walk walk = new Walk(1, voters(1, 2, 3), 4, 5, 6);
         walk.away.add(node(4));
         assertThat(walk.toItsEnd()).contains("promote 5", "promote 6").doesNotContain("promote 4");
@@ -67,21 +67,21 @@ class RelocationTest {
     }
 
     @Test
-    void whatWasBegunForAnEarlierTargetIsUndone() {
+    void removesLearnerOfEarlierTarget() {
         Walk walk = new Walk(1, voters(1, 2, 3).with(node(4), Standing.LEARNER, 0), 1, 2, 3);
         assertThat(walk.toItsEnd()).containsExactly("remove 4", "1, 2, 3");
     }
 
     @Test
-    void aSingleReplicaMovesByLeadingFromTheOtherSide() {
+    void movesSingleReplicaByTransferringLeadership() {
         Walk walk = new Walk(1, voters(1), 2);
         assertThat(walk.toItsEnd())
-                .containsExactly("add 2", "1, 2 learner", "promote 2", "1, 2", "hand over", "remove 1", "2");
+                .containsExactly("add 2", "1, 2 learner", "promote 2", "1, 2", "transfer leadership", "remove 1", "2");
         assertThat(walk.leader).isEqualTo(node(2));
     }
 
     @Property(tries = 2_000)
-    void anyGroupGetsThereWhateverHappensOnTheWay(@ForAll long seed) {
+    void reachesAnyTargetDespiteFailuresAndTargetChanges(@ForAll long seed) {
         Random random = new Random(seed);
         NavigableSet<NodeId> first = some(random);
         Membership present = Membership.ofVoters(first);
@@ -94,7 +94,7 @@ class RelocationTest {
         walk.target.addAll(some(random));
 
         for (int i = 0; i < 20; i++) {
-            if (random.nextInt(8) == 0) { // the controller has thought better of it
+            if (random.nextInt(8) == 0) { // the controller changes the target
                 walk.target.clear();
                 walk.target.addAll(some(random));
                 walk.most = Math.max(walk.most, walk.present.voters().size());
@@ -123,7 +123,7 @@ class RelocationTest {
         return some;
     }
 
-    /** A group on its way. A newcomer has caught up when it was asked for once. */
+    /** A reassignment in progress. Every available member counts as caught up. */
     private static final class Walk implements Relocation.Peers {
         final NavigableSet<NodeId> target = new TreeSet<>();
         final Set<NodeId> away = new TreeSet<>();
@@ -150,11 +150,11 @@ class RelocationTest {
                     return story;
                 }
                 story.add(step.get());
-                if (!step.get().equals("hand over")) {
+                if (!step.get().equals("transfer leadership")) {
                     story.add(present.toString());
                 }
             }
-            throw new AssertionError("no end to " + story);
+            throw new AssertionError("the reassignment does not terminate: " + story);
         }
 
         Optional<String> step() {
@@ -171,7 +171,7 @@ class RelocationTest {
                 present = change.change().applyTo(present);
                 assertThat(present.isVoter(leader)).isTrue();
                 assertThat(hasMajorityWithout(Set.of()))
-                        .as("it can be committed")
+                        .as("the change can be committed")
                         .isTrue();
                 assertThat(present.voters()).hasSizeBetween(least, most);
                 return change.change()
@@ -185,7 +185,7 @@ class RelocationTest {
                     .filter(node -> target.contains(node) && hasCaughtUp(node))
                     .findFirst()
                     .orElseThrow();
-            return "hand over";
+            return "transfer leadership";
         }
 
         boolean canDoWithout(NodeId node) {

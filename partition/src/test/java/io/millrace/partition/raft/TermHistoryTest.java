@@ -12,11 +12,11 @@ import net.jqwik.api.constraints.IntRange;
 import net.jqwik.api.constraints.LongRange;
 import org.junit.jupiter.api.Test;
 
-/** A term history says of a log what the log itself would, kept here as a list of terms. */
+/** Compares {@code TermHistory} with a model that stores the term of every entry in a list. */
 class TermHistoryTest {
 
     @Property(tries = 300)
-    void itAgreesWithAPlainListOfTermsThroughAppendsAndCuts(
+    void matchesListModelThroughAppendsAndTruncations(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 60) int steps) {
         SplittableRandom random = new SplittableRandom(seed);
         TermHistory history = TermHistory.empty();
@@ -43,7 +43,7 @@ class TermHistoryTest {
     }
 
     @Property(tries = 300)
-    void theLastPositionAtMostIsTheLastOneThatIsNeitherLaterNorOfALaterTerm(
+    void lastAtMostReturnsLastPositionWithinIndexAndTerm(
             @ForAll long seed,
             @ForAll @IntRange(min = 0, max = 30) int length,
             @ForAll @LongRange(min = 0, max = 40) long index,
@@ -58,9 +58,9 @@ class TermHistoryTest {
         assertThat(history.lastAtMost(index, term)).isEqualTo(expected);
     }
 
-    /** Fast back-off (§5.3 of the Raft paper): however two logs differ, their common part is not skipped. */
+    /** Fast back-off (§5.3 of the Raft paper) must not skip the common prefix, however the two logs differ. */
     @Property(tries = 1_000)
-    void goingBackOverConflictingTermsNeverPassesWhatTwoLogsShare(
+    void fastBackOffNeverSkipsCommonPrefix(
             @ForAll long seed,
             @ForAll @IntRange(min = 0, max = 10) int shared,
             @ForAll @IntRange(min = 0, max = 10) int mine,
@@ -84,7 +84,7 @@ class TermHistoryTest {
     }
 
     @Test
-    void aLogMayBeginInTheMiddleOfATerm() {
+    void logMayStartInMiddleOfTerm() {
         TermHistory history = new TermHistory(new LogPosition(10, 3), List.of(new TermStart(3, 11)), 12);
         assertThat(history.contains(new LogPosition(10, 3))).isTrue();
         assertThat(history.contains(new LogPosition(9, 3))).isFalse();
@@ -92,13 +92,13 @@ class TermHistoryTest {
     }
 
     @Test
-    void termsThatDoNotRiseAreRefused() {
+    void rejectsInvalidTermStarts() {
         assertThatThrownBy(
                         () -> new TermHistory(LogPosition.ZERO, List.of(new TermStart(2, 1), new TermStart(2, 2)), 3))
-                .hasMessageContaining("must rise");
+                .hasMessageContaining("must be increasing");
         assertThatThrownBy(() -> new TermHistory(LogPosition.ZERO, List.of(new TermStart(2, 2)), 3))
-                .hasMessageContaining("must begin where the log does");
-        assertThatThrownBy(() -> CoreOnBench.history(2, 1)).hasMessageContaining("term 1 after term 2");
+                .hasMessageContaining("must start at the first entry");
+        assertThatThrownBy(() -> CoreOnBench.history(2, 1)).hasMessageContaining("term 1 is lower than the preceding term 2");
     }
 
     private static TermHistory random(long seed, int length) {

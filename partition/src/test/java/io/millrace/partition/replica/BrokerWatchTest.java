@@ -6,7 +6,7 @@ import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** Who sleeps hears of the brokers that it relies on, once, and of nothing else. */
+/** Tests that a quiesced member is notified once, and only about the brokers it watches. */
 class BrokerWatchTest {
     private static final ActorTestKit KIT = ActorTestKit.create("watchers", ReplicaGroup.CONFIG);
 
@@ -20,7 +20,7 @@ class BrokerWatchTest {
     }
 
     @Test
-    void onlyThoseWhoRelyOnABrokerAreWoken() {
+    void onlyWatchersOfTheBrokerAreNotified() {
         watch.watch(sleeper.getRef(), Set.of(1, 2), Set.of());
         watch.watch(other.getRef(), Set.of(3), Set.of());
         watch.unreachable(2);
@@ -29,7 +29,7 @@ class BrokerWatchTest {
     }
 
     @Test
-    void andOnlyOnce() {
+    void watcherIsNotifiedOnlyOnce() {
         watch.watch(sleeper.getRef(), Set.of(1, 2), Set.of());
         watch.unreachable(2);
         watch.unreachable(1);
@@ -40,14 +40,14 @@ class BrokerWatchTest {
     }
 
     @Test
-    void whoFallsAsleepWhenABrokerIsLostAlreadyIsWokenAtOnce() {
+    void watchingAnAlreadyUnreachableBrokerNotifiesImmediately() {
         watch.unreachable(2);
         watch.watch(sleeper.getRef(), Set.of(1, 2), Set.of());
         sleeper.expectMessage(new RaftCommand.BrokerUnreachable(2));
     }
 
     @Test
-    void whoGotUpIsLeftInPeace() {
+    void unregisteredMemberIsNotNotified() {
         watch.watch(sleeper.getRef(), Set.of(1, 2), Set.of());
         watch.watch(sleeper.getRef(), Set.of(), Set.of());
         watch.unreachable(2);
@@ -55,7 +55,7 @@ class BrokerWatchTest {
     }
 
     @Test
-    void whatWasAskedLastCounts() {
+    void latestRegistrationReplacesEarlierOnes() {
         watch.watch(sleeper.getRef(), Set.of(1), Set.of());
         watch.watch(sleeper.getRef(), Set.of(2), Set.of());
         watch.unreachable(1);
@@ -65,7 +65,7 @@ class BrokerWatchTest {
     }
 
     @Test
-    void whoGoesWithoutABrokerHearsThatItIsBack() {
+    void watcherIsNotifiedWhenAnAbsentBrokerReturns() {
         watch.unreachable(2);
         watch.watch(sleeper.getRef(), Set.of(1), Set.of(2));
         watch.watch(other.getRef(), Set.of(1), Set.of(3));

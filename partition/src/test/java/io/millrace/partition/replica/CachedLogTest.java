@@ -23,12 +23,12 @@ import java.util.concurrent.CompletionStage;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What is read while the disk is behind what was appended and cut. */
+/** Tests reads while the files lag behind appends and truncations. */
 class CachedLogTest {
     private static final int ALL = 1 << 20;
     private static final long BEHIND = 5_000;
 
-    /** Durable from an earlier run: of these, Raft cuts the last two. */
+    /** Entries flushed by an earlier run. Some tests truncate the last two. */
     private static final List<Entry> OLD = List.of(
             noop(1, 1), data(2, 1, 0, "a"), data(3, 1, 1, "b"), data(4, 1, 2, "lost"), data(5, 1, 3, "lost too"));
 
@@ -76,7 +76,7 @@ class CachedLogTest {
     }
 
     @Test
-    void whileNothingHappensOnlyTheFileThatIsWrittenIsOpen() {
+    void idleLogKeepsOnlyTheActiveSegmentOpen() {
         CachedLog cached = cached(0);
         finish(cached.read(1, 5, ALL));
         assertThat(storage.openFiles()).isEqualTo(2);
@@ -87,17 +87,17 @@ class CachedLogTest {
     }
 
     @Test
-    void whatFollowsARecordThatWasReadIsReadAhead() {
+    void readPrefetchesTheFollowingEntry() {
         CachedLog cached = cached(0);
         assertThat(finish(cached.readFromOffset(0, 5, 1))).containsExactly(OLD.get(1));
         CompletionStage<List<Entry>> next = cached.readFromOffset(1, 5, 1);
         assertThat(next.toCompletableFuture()).isCompletedWithValue(List.of(OLD.get(2)));
-        assertThat(reads).hasSize(1); // the one after that
+        assertThat(reads).hasSize(1); // the next prefetch
         assertThat(finish(cached.readFromOffset(3, 5, 1))).containsExactly(OLD.get(4));
     }
 
     @Test
-    void whoTakesSlicesGetsThemAgainAfterAnEntryThatWasTooSmall() throws IOException {
+    void slicingResumesAfterAnEntryThatIsTooSmall() throws IOException {
         log.append(
                 List.of(data(6, 1, 4, "x".repeat(40_000)), data(7, 1, 5, "small"), data(8, 1, 6, "x".repeat(40_000))));
         log.sync();
@@ -112,7 +112,7 @@ class CachedLogTest {
     }
 
     @Test
-    void whatWasCheckedAMomentAgoIsNotCheckedForTheNextReader() throws IOException {
+    void recentlyValidatedSliceIsReusedByTheNextReader() throws IOException {
         log.append(List.of(data(6, 1, 4, "x".repeat(40_000)), data(7, 1, 5, "x".repeat(40_000))));
         log.sync();
         CachedLog cached = cached(0);
@@ -129,7 +129,7 @@ class CachedLogTest {
     }
 
     @Test
-    void aFastReaderDoesNotPushOutWhatASlowOneWillWantNext() throws IOException {
+    void fastReaderDoesNotEvictSlicesPrefetchedForASlowReader() throws IOException {
         for (int i = 0; i < 8; i++) {
             log.append(List.of(data(6 + i, 1, 4 + i, "x".repeat(40_000))));
         }
@@ -144,7 +144,7 @@ class CachedLogTest {
     }
 
     @Test
-    void whatCannotBeOpenedIsLookedAtAgain() throws IOException {
+    void sliceThatCannotBeOpenedIsValidatedAgain() throws IOException {
         log.append(List.of(data(6, 1, 4, "x".repeat(40_000))));
         log.sync();
         CachedLog cached = cached(0);
@@ -154,12 +154,12 @@ class CachedLogTest {
             storage.delete(name);
         }
         assertThat(slice.open()).isFalse();
-        finish(cached.sliceFromOffset(4, 6, 50_000)); // the last to get it
+        finish(cached.sliceFromOffset(4, 6, 50_000)); // the last reader to get the stale slice
         assertThat(cached.sliceFromOffset(4, 6, 50_000).toCompletableFuture()).isNotDone();
     }
 
     @Test
-    void whereLittleWasFoundTheNextReaderLooksForMore() throws IOException {
+    void shortSliceIsNotCached() throws IOException {
         log.append(List.of(data(6, 1, 4, "x".repeat(40_000))));
         log.sync();
         CachedLog cached = cached(0);
@@ -172,7 +172,7 @@ class CachedLogTest {
     }
 
     @Test
-    void whatHasGoneFromTheLogIsGivenOnceMoreAtMost() throws IOException {
+    void truncatedSliceIsReturnedAtMostOnceMore() throws IOException {
         log.append(List.of(data(6, 1, 4, "x".repeat(40_000))));
         log.sync();
         CachedLog cached = cached(0);
@@ -184,7 +184,7 @@ class CachedLogTest {
     }
 
     @Test
-    void nothingIsReadAheadBeyondWhatMayBeRead() {
+    void readAheadStopsAtTheRequestedIndex() {
         CachedLog cached = cached(0);
         CompletionStage<List<Entry>> first = cached.readFromOffset(0, 3, ALL);
         reads.removeFirst().run();
@@ -193,7 +193,7 @@ class CachedLogTest {
     }
 
     @Test
-    void aReaderThatDoesNotComeBackKeepsItsPlaceOnlyForAWhile() {
+    void abandonedReadAheadSlotIsEventuallyEvicted() {
         CachedLog gone = cached(0);
         finish(gone.readFromOffset(0, 5, 1));
         CachedLog cached = cached(0);
@@ -207,7 +207,7 @@ class CachedLogTest {
     }
 
     @Test
-    void whatWasReplacedIsReadAsReplacedAlthoughTheDiskHasTheOldEntriesYet() {
+    void overwrittenEntriesAreReadFromTheCacheBeforeTheyReachDisk() {
         CachedLog cached = cached(ALL);
         cached.truncatedFrom(4);
         cached.appended(List.of(noop(4, 2)));
@@ -219,7 +219,7 @@ class CachedLogTest {
     }
 
     @Test
-    void aReadFromTheDiskEndsWhereTheDiskIsBehind() {
+    void fileReadStopsBeforeUnflushedEntries() {
         CachedLog cached = cached(ALL);
         cached.truncatedFrom(4);
         cached.appended(List.of(noop(4, 2), data(5, 2, 2, "fresh")));
@@ -228,7 +228,7 @@ class CachedLogTest {
     }
 
     @Test
-    void anEntryLargerThanTheCacheIsReadBeforeItIsOnDisk() throws IOException {
+    void entryLargerThanTheCacheIsReadableBeforeItIsFlushed() throws IOException {
         CachedLog cached = cached(10);
         Entry large = data(6, 1, 4, "x".repeat(1_000));
         Entry larger = data(7, 1, 5, "x".repeat(2_000));
@@ -245,7 +245,7 @@ class CachedLogTest {
     }
 
     @Test
-    void aTimestampIsFoundWhereTheEntriesAreAndNotWhereOthersStillLie() throws IOException {
+    void timestampLookupIgnoresOverwrittenEntriesOnDisk() throws IOException {
         CachedLog cached = cached(ALL);
         log.append(List.of(dataAt(6, 1, 4, 9_000)));
         cached.truncatedFrom(4);
@@ -268,21 +268,21 @@ class CachedLogTest {
     }
 
     @Test
-    void aReadIsNotDisturbedByACutBehindIt() {
+    void offsetLookupSurvivesConcurrentTruncationOfLaterEntries() {
         CachedLog cached = cached(0);
         storage.beforeNextRead(this::cutAndReplaceTheLastTwo);
         assertThat(finish(cached.nextOffsetAt(2))).isEqualTo(1);
     }
 
     @Test
-    void committedEntriesAreReadWhileOthersBehindThemAreCut() {
+    void readSurvivesConcurrentTruncationOfLaterEntries() {
         CachedLog cached = cached(0);
         storage.beforeNextRead(this::cutAndReplaceTheLastTwo);
         assertThat(finish(cached.read(1, 3, ALL))).containsExactlyElementsOf(OLD.subList(0, 3));
     }
 
     @Test
-    void theLogIsBehindWhileMoreThanAllowedWaitsForTheDisk() {
+    void logIsBehindWhileUnflushedBytesExceedTheLimit() {
         CachedLog cached = cached(10);
         cached.appended(List.of(data(6, 1, 4, "x".repeat(3_000))));
         assertThat(cached.isBehind()).isFalse();

@@ -16,10 +16,10 @@ class CampaignTurnTest {
     private final CampaignTurn turn = new CampaignTurn(campaigns.newTurn(() -> {}), true, LENGTH);
 
     @Test
-    void doesWhatItIsAskedWhenItsTurnComesAndOnlyOnce() {
+    void returnsThePendingInputOnceWhenGranted() {
         another.ask(false);
         assertThat(turn.ask(LATE, 0)).isEmpty();
-        assertThat(turn.ask(NOW, 1)).as("it waits already").isEmpty();
+        assertThat(turn.ask(NOW, 1)).as("already waiting").isEmpty();
         assertThat(turn.isAwaited()).isTrue();
         assertThat(turn.came(2)).contains(LATE);
         assertThat(turn.isAwaited()).isFalse();
@@ -27,23 +27,23 @@ class CampaignTurnTest {
     }
 
     @Test
-    void letsOthersGoOnWhenItIsOver() {
+    void releasesThePermitWhenTheElectionEnds() {
         assertThat(turn.ask(NOW, 0)).contains(NOW);
         turn.endIfOver(true, LENGTH - 1);
         assertThat(another.ask(false)).isFalse();
         turn.endIfOver(false, LENGTH - 1);
-        assertThat(turn.ask(LATE, LENGTH)).as("the other has its turn").isEmpty();
+        assertThat(turn.ask(LATE, LENGTH)).as("the other member holds the permit").isEmpty();
     }
 
     @Test
-    void letsOthersGoOnWhenItHearsNothing() {
+    void releasesThePermitAfterTheTimeout() {
         turn.ask(NOW, 0);
         turn.endIfOver(true, LENGTH);
         assertThat(another.ask(false)).isTrue();
     }
 
     @Test
-    void theMetadatasNeverWaits() {
+    void metadataGroupNeverWaits() {
         another.ask(false);
         CampaignTurn metadata = new CampaignTurn(campaigns.newTurn(() -> {}), false, LENGTH);
         assertThat(metadata.ask(LATE, 0)).contains(LATE);
@@ -51,7 +51,7 @@ class CampaignTurnTest {
     }
 
     @Test
-    void whoHasTriedInVainComesBehindTheOthers() {
+    void retryAfterFailedElectionQueuesBehindFirstAttempts() {
         turn.ask(NOW, 0);
         another.ask(false);
         assertThat(turn.ask(NOW, LENGTH - 1)).isEmpty();

@@ -14,7 +14,7 @@ class CampaignsTest {
     }
 
     @Test
-    void turnsComeInTheOrderOfAskingAndSoManyAtATime() {
+    void permitsAreGrantedInFifoOrderUpToTheLimit() {
         Campaigns campaigns = new Campaigns(2);
         Campaigns.Turn first = turn(campaigns, "first");
         Campaigns.Turn second = turn(campaigns, "second");
@@ -28,13 +28,13 @@ class CampaignsTest {
         second.end();
         assertThat(granted).containsExactly("third");
         second.end();
-        assertThat(granted).as("it had none any more").hasSize(1);
+        assertThat(granted).as("a second release has no effect").hasSize(1);
         first.end();
         assertThat(granted).endsWith("fourth");
     }
 
     @Test
-    void whoLeavesTheQueueIsPassedOver() {
+    void cancelledRequestIsSkipped() {
         Campaigns campaigns = new Campaigns(1);
         Campaigns.Turn first = turn(campaigns, "first");
         Campaigns.Turn second = turn(campaigns, "second");
@@ -47,7 +47,7 @@ class CampaignsTest {
     }
 
     @Test
-    void whoAsksAgainGivesBackWhatItHadAndWaitsBehindTheOthers() {
+    void acquiringAgainReleasesThePermitAndQueuesLast() {
         Campaigns campaigns = new Campaigns(1);
         Campaigns.Turn first = turn(campaigns, "first");
         first.ask(false);

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A partition that compares records by content has each once, whoever sends it again, and however. */
+/** Tests that content deduplication stores each record once, regardless of which producer resends it and how. */
 class DeduplicationTest {
     private static final DedupBounds MINUTE = new DedupBounds(60_000, 10_000);
 
@@ -63,7 +63,7 @@ class DeduplicationTest {
     private ReplicaGroup group(DedupBounds bounds, LogSettings log, Integer... brokers) {
         return new ReplicaGroup(
                 kit,
-                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.AMPLE),
+                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
                 ReplicaGroup.PATIENT_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
@@ -98,7 +98,7 @@ class DeduplicationTest {
     }
 
     @Test
-    void whateverHasTheSameContentIsWrittenOnce() {
+    void recordsWithTheSameContentAreWrittenOnce() {
         try (ReplicaGroup group = group(MINUTE, 1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             assertProduced(group.produce(leader, "a", "b", "a"), 0, at(2, 0));
@@ -110,7 +110,7 @@ class DeduplicationTest {
     }
 
     @Test
-    void manyWhoSendTheSameAtOnceHearOfOneRecord() {
+    void concurrentDuplicatesAllGetTheSameOffset() {
         try (ReplicaGroup group = group(MINUTE, 1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
@@ -133,7 +133,7 @@ class DeduplicationTest {
     }
 
     @Test
-    void onlyTheBatchesThatLoseRecordsAreEncodedAnewAndAsTheyWere() {
+    void onlyBatchesWithDuplicatesAreReencodedAndKeepTheirCompression() {
         try (ReplicaGroup group = group(MINUTE, 1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             group.produce(leader, "x2");
@@ -176,7 +176,7 @@ class DeduplicationTest {
     }
 
     @Test
-    void aNumberedBatchThatIsSentAgainIsAnsweredAsAtFirst() {
+    void retriedIdempotentBatchGetsTheOriginalResponse() {
         try (ReplicaGroup group = group(MINUTE, 1, 2, 3)) {
             LeaderObserved first = group.awaitLeader(0);
             group.produce(ref(first), "a", "b");
@@ -198,7 +198,7 @@ class DeduplicationTest {
     }
 
     @Test
-    void aLeaderThatIsStartedAgainKnowsWhatWasWritten() throws IOException {
+    void deduplicationStateSurvivesRestart() throws IOException {
         LogSettings small = LogSettings.DEFAULT.withSegmentBytes(16 << 10);
         try (ReplicaGroup group = group(MINUTE, small, 1)) {
             LeaderObserved leader = group.awaitLeader(0);
@@ -208,7 +208,7 @@ class DeduplicationTest {
             for (int i = 0; i < values.length; i += 10) {
                 group.produce(ref(leader), Arrays.copyOfRange(values, i, i + 10));
             }
-            // With what was saved beside the log, and then without.
+            // First with the producer state snapshots, then without them.
             for (int round = 0; round < 2; round++) {
                 group.stop(1);
                 if (round == 1) {
@@ -237,7 +237,7 @@ class DeduplicationTest {
     }
 
     @Test
-    void whatIsOlderThanTheWindowMayBeWrittenAgain() {
+    void recordsOutsideTheWindowAreWrittenAgain() {
         try (ReplicaGroup group = group(new DedupBounds(1_000, 3), 1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             group.produce(leader, "a");
@@ -251,9 +251,9 @@ class DeduplicationTest {
         }
     }
 
-    /** Digests count as records do: only what Raft goes by is forced at once. */
+    /** Digests follow the flush policy like records. Only Raft's own entries are always fsynced. */
     @Test
-    void itWorksWithAnyFlushPolicy() {
+    void deduplicationWorksWithoutFsync() {
         try (ReplicaGroup group = group(MINUTE, LogSettings.DEFAULT.withFlush(FlushPolicy.OS), 1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             assertProduced(group.produce(leader, "a"), 0);

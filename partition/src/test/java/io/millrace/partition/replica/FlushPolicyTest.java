@@ -18,7 +18,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** A partition whose records count before they are on disk: what it loses, when, and what it does not. */
+/** Tests which records survive failures when they are acknowledged before being fsynced. */
 @Tag("slow")
 class FlushPolicyTest {
     private static final ActorTestKit KIT = ActorTestKit.create("flushes", ReplicaGroup.CONFIG);
@@ -38,7 +38,10 @@ class FlushPolicyTest {
         KIT.shutdownTestKit();
     }
 
-    /** Forced by the operating system only, which has other things to do; the producers are saved after every 4 KiB. */
+    /**
+     * Returns a group that leaves flushing to the operating system, which never does it here. Producer state is
+     * snapshotted every 4 KiB.
+     */
     private ReplicaGroup group(Integer... brokers) {
         ReplicaGroup group = new ReplicaGroup(
                 KIT,
@@ -52,7 +55,10 @@ class FlushPolicyTest {
         return group;
     }
 
-    /** Once the leader's own first entry is on all disks: forced later, on a busy machine, it would take what follows along. */
+    /**
+     * Waits until the leader's first entry is on all disks. On a busy machine, a late fsync of that entry would also
+     * flush the test's records.
+     */
     private static LeaderObserved settledLeader(ReplicaGroup group) {
         LeaderObserved leader = group.awaitLeader(0);
         for (int broker = 1; broker <= 3; broker++) {
@@ -84,7 +90,7 @@ class FlushPolicyTest {
         });
     }
 
-    /** All at once, before one of them comes back. */
+    /** Cuts the power to all these brokers before any of them restarts. */
     private void losePower(ReplicaGroup group, int... brokers) {
         for (int broker : brokers) {
             disk(broker).storage.crash(LogWriterTest.nothingSurvives());
@@ -113,7 +119,7 @@ class FlushPolicyTest {
     }
 
     @Test
-    void recordsAreAcknowledgedThoughNoDiskForcesAnything() {
+    void recordsAreAcknowledgedWithoutFsync() {
         ReplicaGroup group = group(1, 2, 3);
         ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
         assertWritten(group.produce(leader, "a"));
@@ -124,7 +130,7 @@ class FlushPolicyTest {
     }
 
     @Test
-    void brokersThatAreKilledAllAtOnceLoseNothing() {
+    void killingAllBrokersLosesNoRecords() {
         ReplicaGroup group = group(1, 2, 3);
         LeaderObserved first = group.awaitLeader(0);
         assertWritten(group.produce(ref(first), "a", "b"));
@@ -137,7 +143,7 @@ class FlushPolicyTest {
     }
 
     @Test
-    void aFollowerWhoseMachineLosesPowerGetsWhatItLostFromItsLeader() {
+    void followerRecoversFromTheLeaderAfterPowerLoss() {
         ReplicaGroup group = group(1, 2, 3);
         LeaderObserved first = settledLeader(group);
         int leader = first.replica().brokerId();
@@ -153,12 +159,12 @@ class FlushPolicyTest {
     }
 
     @Test
-    void whenAllMachinesLosePowerWhatWasForcedIsLeftAndTheGroupGoesOn() {
+    void powerLossOnAllBrokersKeepsFlushedRecordsAndTheGroupRecovers() {
         ReplicaGroup group = group(1, 2, 3);
         LeaderObserved first = settledLeader(group);
         String large = "x".repeat(10_000);
         assertWritten(group.produce(ref(first), large));
-        assertWritten(group.produce(ref(first), large)); // for this one, a segment of its own
+        assertWritten(group.produce(ref(first), large)); // rolls the segment, which flushes the first record
         for (int broker = 1; broker <= 3; broker++) {
             awaitCaughtUp(group, broker, first.replica().brokerId());
         }
@@ -171,7 +177,7 @@ class FlushPolicyTest {
     }
 
     @Test
-    void whatWasSavedOfProducersWhoseBatchesAreLostIsForgotten() {
+    void producerSnapshotAheadOfTheLogIsDiscarded() {
         ReplicaGroup group = group(1);
         LeaderObserved first = group.awaitLeader(0);
         assertWritten(group.produceAs(ref(first), 7, 0, 0, "x".repeat(5_000)));
@@ -190,7 +196,7 @@ class FlushPolicyTest {
     }
 
     @Test
-    void aReplicaThatKnowsBetterThanAMajorityStopsAndFollowsOnlyAfterARestart() {
+    void replicaFailsUntilRestartWhenAMajorityLostItsCommittedEntries() {
         ReplicaGroup group = group(1, 2, 3);
         LeaderObserved first = settledLeader(group);
         int leader = first.replica().brokerId();
@@ -218,7 +224,7 @@ class FlushPolicyTest {
     }
 
     @Test
-    void aReplicaThatLooksUpWhereItsLogEndsAfterACutSaysThatItRecovers() {
+    void replicaReportsRecoveringWhileLookingUpItsEndOffset() {
         ReplicaGroup group = group(1, 2, 3);
         LeaderObserved first = settledLeader(group);
         int leader = first.replica().brokerId();
@@ -247,11 +253,11 @@ class FlushPolicyTest {
     }
 
     /**
-     * The one thing that costs more than the last moments: a majority that has lost records goes on without them, and who has them
-     * gives them up.
+     * A majority that has lost records continues without them, and a replica that still has them discards them. This is
+     * the only loss beyond the unflushed tail.
      */
     @Test
-    void aReplicaThatHasWhatAMajorityHasLostFollowsThatAndForgetsItsProducersToo() {
+    void replicaDiscardsEntriesAndProducerStateThatAMajorityLost() {
         ReplicaGroup group = group(1, 2, 3);
         LeaderObserved first = settledLeader(group);
         int leader = first.replica().brokerId();

@@ -26,7 +26,7 @@ class FreshReadsTest {
     }
 
     @Test
-    void whatAReplicaLacksIsWaitedForAWhileAndNoLonger() {
+    void readExpiresIfTheReplicaDoesNotCatchUpInTime() {
         PartitionCommand near = askedAt(6, 5);
         PartitionCommand far = askedAt(1_000, 5);
         assertThat(reads.isBehind()).isTrue();

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A leader that is asked to hand over, in a group of real replicas. */
+/** Tests leadership transfer in a group of real replicas. */
 class HandOverTest {
     private static ActorTestKit kit;
     private static long topicId = 900;
@@ -38,7 +38,7 @@ class HandOverTest {
         topicId++;
         group = new ReplicaGroup(
                 kit,
-                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.AMPLE),
+                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
                 ReplicaGroup.PATIENT_RAFT,
                 topicId,
                 PartitionSettings.DEFAULT,
@@ -49,7 +49,7 @@ class HandOverTest {
         leading = leader.replica().brokerId();
         assertThat(group.produce(leader.leaderRef().orElseThrow(), "before"))
                 .isInstanceOf(PartitionReply.Produced.class);
-        // A majority has it; the third replica may have been started just now.
+        // The write is committed, but the third replica may have only just started.
         kit.createTestProbe().awaitAssert(ReplicaGroup.PATIENCE, () -> {
             RaftStatus status = group.raftStatus(leading);
             assertThat(status.peers().values())
@@ -74,7 +74,7 @@ class HandOverTest {
     }
 
     @Test
-    void leadershipGoesToTheBrokerNamedAndNothingIsLost() {
+    void leadershipMovesToTheRequestedBrokerWithoutLosingRecords() {
         int target = other(leading);
         assertThat(askToHandOver(leading, OptionalInt.of(target))).isEqualTo(new PartitionReply.HandedOver(7, target));
 
@@ -84,7 +84,7 @@ class HandOverTest {
     }
 
     @Test
-    void withoutANameItGoesToWhoCanBeReached() {
+    void withoutATargetLeadershipMovesToAReachableBroker() {
         int away = other(leading);
         int left = other(away);
         group.cutOff(away);
@@ -93,7 +93,7 @@ class HandOverTest {
     }
 
     @Test
-    void itIsToldWhyThereIsNobody() {
+    void rejectedTransferReportsTheReason() {
         int away = other(leading);
         group.cutOff(away);
         assertThat(askToHandOver(leading, OptionalInt.of(away)))
@@ -101,14 +101,14 @@ class HandOverTest {
         assertThat(askToHandOver(leading, OptionalInt.of(9)))
                 .isEqualTo(new PartitionReply.NotHandedOver(7, TransferFailure.NOT_A_VOTER));
         assertThat(askToHandOver(leading, OptionalInt.of(leading)))
-                .isEqualTo(new PartitionReply.NotHandedOver(7, TransferFailure.LEADS_ALREADY));
+                .isEqualTo(new PartitionReply.NotHandedOver(7, TransferFailure.ALREADY_LEADER));
         group.cutOff(other(away));
         assertThat(askToHandOver(leading, OptionalInt.empty()))
-                .isEqualTo(new PartitionReply.NotHandedOver(7, TransferFailure.NOBODY));
+                .isEqualTo(new PartitionReply.NotHandedOver(7, TransferFailure.NO_ELIGIBLE_REPLICA));
     }
 
     @Test
-    void whoDoesNotLeadSaysWhoDoes() {
+    void followerRespondsWithTheCurrentLeader() {
         assertThat(askToHandOver(other(leading), OptionalInt.empty()))
                 .isEqualTo(new PartitionReply.NotLeader(7, OptionalInt.of(leading)));
     }

@@ -17,7 +17,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** A leader, broker 1, whose log ends at 100 and is committed up to 90. */
+/** The leader in these tests is broker 1, with last index 100 and commit index 90. */
 class HeirsTest {
     private static RaftStatus.Peer peer(boolean voter, long matchIndex, long nextIndex, boolean probing) {
         return new RaftStatus.Peer(voter, matchIndex, nextIndex, probing, 0, OptionalLong.of(60_000), 60_000);
@@ -43,14 +43,14 @@ class HeirsTest {
     }
 
     @Test
-    void whoHasWhatIsCommittedCanTakeOverHoweverLongItHasBeenSilentInItsSleep() {
+    void caughtUpVoterIsEligibleEvenAfterLongQuiescence() {
         Heirs heirs = heirs(Set.of(2, 3), Map.of(2, peer(true, 90, 95, false), 3, peer(true, 40, 101, false)));
         assertThat(heirs.objectionTo(2)).isEmpty();
-        assertThat(heirs.objectionTo(3)).as("the rest is on its way").isEmpty();
+        assertThat(heirs.objectionTo(3)).as("the missing entries are in flight").isEmpty();
     }
 
     @Test
-    void othersCannotAndEachForItsReason() {
+    void ineligibleBrokersAreRejectedWithTheirReason() {
         Heirs heirs = heirs(
                 Set.of(1, 2, 4, 5),
                 Map.of(
@@ -58,7 +58,7 @@ class HeirsTest {
                         3, peer(true, 100, 101, false),
                         4, peer(false, 100, 101, false),
                         5, peer(true, 100, 101, true)));
-        assertThat(heirs.objectionTo(1)).contains(TransferFailure.LEADS_ALREADY);
+        assertThat(heirs.objectionTo(1)).contains(TransferFailure.ALREADY_LEADER);
         assertThat(heirs.objectionTo(2)).contains(TransferFailure.BEHIND);
         assertThat(heirs.objectionTo(3)).contains(TransferFailure.UNREACHABLE);
         assertThat(heirs.objectionTo(4)).contains(TransferFailure.NOT_A_VOTER);
@@ -68,7 +68,7 @@ class HeirsTest {
     }
 
     @Test
-    void onePartitionAfterTheOtherBeginsWithAnotherHeir() {
+    void candidateOrderRotatesByPartition() {
         Heirs heirs = heirs(Set.of(2, 3), Map.of(2, peer(true, 100, 101, false), 3, peer(true, 100, 101, false)));
         assertThat(heirs.inTurn(0)).containsExactly(2, 3);
         assertThat(heirs.inTurn(1)).containsExactly(3, 2);

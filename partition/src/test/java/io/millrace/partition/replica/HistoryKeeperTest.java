@@ -27,7 +27,7 @@ class HistoryKeeperTest {
         KIT.shutdownTestKit();
     }
 
-    /** The disk, where the history takes as long as the test wants. */
+    /** Returns a disk on which creating a producer state snapshot blocks until the test releases it. */
     private Disk slowForHistory() {
         return new Disk() {
             @Override
@@ -59,14 +59,14 @@ class HistoryKeeperTest {
 
             @Override
             public DiskSpace space() {
-                return DiskSpace.AMPLE;
+                return DiskSpace.NORMAL;
             }
         };
     }
 
-    /** Files that came later surprised who had just deleted its directory. */
+    /** Regression test: snapshot files appeared after the replica's directory had been deleted. */
     @Test
-    void aReplicaHasNotEndedBeforeItsHistoryIsWritten() throws InterruptedException {
+    void replicaDoesNotTerminateBeforeItsSnapshotIsWritten() throws InterruptedException {
         ReplicaGroup group = new ReplicaGroup(
                 KIT,
                 broker -> slowForHistory(),

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A batch that is sent again is in the log once, whatever happened since it was sent first. */
+/** Tests that a retried batch is written exactly once, whatever happened since the first attempt. */
 class IdempotentProduceTest {
     private static ActorTestKit kit;
     private static long lastTopicId = 1_000;
@@ -55,10 +55,10 @@ class IdempotentProduceTest {
     }
 
     private Disk disk(int broker) {
-        return Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.AMPLE);
+        return Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL);
     }
 
-    /** Saves the producers after every few KiB. */
+    /** Returns a group that snapshots its producer state every few KiB. */
     private ReplicaGroup groupWithSmallSegments(Integer... brokers) {
         return new ReplicaGroup(
                 kit,
@@ -87,7 +87,7 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void manyRepetitionsWhileTheFirstIsOnItsWayGetItsAnswer() {
+    void retriesOfAnInFlightBatchGetItsResponse() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             group.produce(leader, "before");
@@ -107,7 +107,7 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void whatIsNotTheNextOfItsSequenceIsRefused() {
+    void outOfSequenceBatchIsRejected() {
         try (ReplicaGroup group = group(1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             assertThat(group.produceAs(leader, 7, 0, 3, "x"))
@@ -124,7 +124,7 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void aRepetitionAfterTheLeadersDeathIsFoundByItsSuccessor() {
+    void newLeaderDetectsRetriesAfterFailover() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved first = group.awaitLeader(0);
             group.produce(ref(first), "before");
@@ -141,7 +141,7 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void aBatchThatWasCutOffIsWrittenWhenItIsSentAgain() {
+    void truncatedBatchIsWrittenWhenRetried() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved first = group.awaitLeader(0);
             int broker = first.replica().brokerId();
@@ -164,7 +164,7 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void afterARestartTheProducersAreKnownFromTheLog() {
+    void producerStateIsRebuiltFromTheLogAfterRestart() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved first = group.awaitLeader(0);
             assertWritten(group.produceAs(ref(first), 7, 0, 0, "a", "b"), 0);
@@ -175,13 +175,13 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void afterARestartTheyAreKnownFromTheLastSnapshotAndWhatFollowsIt() throws IOException {
+    void producerStateIsRebuiltFromSnapshotAndLogAfterRestart() throws IOException {
         try (ReplicaGroup group = groupWithSmallSegments(1)) {
             LeaderObserved first = group.awaitLeader(0);
             String large = "x".repeat(1_000);
             assertWritten(group.produceAs(ref(first), 8, 0, 0, "rare"), 0);
             int last = -1;
-            // One that is due while another is being written is taken with a later commit.
+            // A snapshot that becomes due while another is being written is deferred to a later commit.
             while (last < 1_000 && snapshots(group).size() < 2) {
                 last++;
                 assertWritten(group.produceAs(ref(first), 7, 0, last, large), last + 1);
@@ -203,7 +203,7 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void whoHasNotWrittenForLongIsForgottenByTheTimeOfTheLog() {
+    void idleProducerExpiresByLogTime() {
         long expiry = PartitionSettings.DEFAULT.producerExpiryMillis();
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved first = group.awaitLeader(0);
@@ -225,7 +225,7 @@ class IdempotentProduceTest {
     }
 
     @Test
-    void anExpiryThatIsMadeShorterHoldsForReplicasThatRun() {
+    void shortenedExpiryAppliesToRunningReplicas() {
         PartitionSettings usual = PartitionSettings.DEFAULT;
         long shorter = usual.producerExpiryMillis() / 10;
         try (ReplicaGroup group = group(1)) {
@@ -236,7 +236,7 @@ class IdempotentProduceTest {
             assertWritten(group.produceAs(ref(leader), 8, 0, 1, "c"), 2);
             assertWritten(group.produceAs(ref(leader), 7, 0, 1, "d"), 3);
             group.wallClockMillis.addAndGet(shorter);
-            assertWritten(group.produceAs(ref(leader), 8, 0, 2, "e"), 4); // the log tells that "d" is older than this
+            assertWritten(group.produceAs(ref(leader), 8, 0, 2, "e"), 4); // writes a log time entry that follows "d"
 
             group.settings = new PartitionSettings(
                     usual.queueBytesMax(),

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a broker can tell of the load of what it leads. */
+/** Tests the load statistics of the partitions that a broker leads. */
 class LoadMeterTest {
     private static ActorTestKit kit;
 
@@ -44,10 +44,10 @@ class LoadMeterTest {
     }
 
     @Test
-    void itCountsWhatPassesTheLeaderAndWhoLacksIt(@TempDir Path directory) {
+    void countsLeaderTrafficAndLaggingMembers(@TempDir Path directory) {
         try (ReplicaGroup group = new ReplicaGroup(
                 kit,
-                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.AMPLE),
+                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
                 ReplicaGroup.PATIENT_RAFT,
                 7_000,
                 PartitionSettings.DEFAULT,

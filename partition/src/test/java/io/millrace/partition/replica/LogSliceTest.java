@@ -15,7 +15,7 @@ class LogSliceTest {
 
     @ParameterizedTest
     @CsvSource({"100, 1", "20000, 3"})
-    void largeEntriesAreNotCopiedTogetherAndSmallOnesAre(int valueBytes, int pieces) {
+    void onlySmallEntriesAreConcatenated(int valueBytes, int pieces) {
         List<Entry> entries = List.of(
                 data(1, 0, valueBytes),
                 new Entry(2, 1, EntryType.NOOP, Payload.EMPTY),
@@ -39,7 +39,7 @@ class LogSliceTest {
 
     private static Entry data(long index, long offset, int valueBytes) {
         byte[] batch = ReplicaGroup.batch("x".repeat(valueBytes)).toByteArray();
-        ByteBuffer.wrap(batch).putLong(0, offset); // where the format has its first offset
+        ByteBuffer.wrap(batch).putLong(0, offset); // the base offset field of the batch
         return new Entry(index, 1, EntryType.DATA, Payload.wrap(batch));
     }
 }

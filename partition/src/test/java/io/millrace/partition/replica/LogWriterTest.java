@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.EnumSource.Mode;
 
-/** When what is written is forced, and when it is said to be durable. */
+/** Tests when writes are fsynced and when they are reported as durable. */
 class LogWriterTest {
     private static final ActorTestKit KIT = ActorTestKit.create("writers", ReplicaGroup.CONFIG);
     private static final long HOUR_MILLIS = 3_600_000;
@@ -37,7 +37,7 @@ class LogWriterTest {
     private final SimulatedStorage storage = new SimulatedStorage();
     private final TestProbe<LogWriter.Event> listener = KIT.createTestProbe();
     private long lastIndex;
-    /** Until it is complete, the writer is busy with opening its log. */
+    /** The writer blocks in opening its log until this future completes. */
     private CompletableFuture<Boolean> opening = CompletableFuture.completedFuture(true);
 
     @AfterAll
@@ -61,7 +61,7 @@ class LogWriterTest {
         };
     }
 
-    /** How many forces it took until this entry was called durable. */
+    /** Writes an entry and returns the number of fsyncs before it was reported as durable. */
     private int forcesFor(ActorRef<LogWriter.Command> writer, EntryType type) {
         return forcesFor(writer, OptionalLong.empty(), type);
     }
@@ -76,13 +76,13 @@ class LogWriterTest {
     }
 
     @Test
-    void usuallyRecordsAreDurableWhenTheyAreOnDisk() {
+    void commitPolicyFsyncsRecordsBeforeReportingThemDurable() {
         var writer = writer(FlushPolicy.COMMIT);
         assertThat(forcesFor(writer, EntryType.DATA)).isOne();
         assertThat(forcesFor(writer, EntryType.DATA)).isOne();
     }
 
-    /** All of these wait for a writer that was busy. */
+    /** Queues all commands while the writer is blocked, so that it finds them in its mailbox together. */
     private void tellAtOnce(FlushPolicy policy, LogWriter.Command... commands) {
         opening = new CompletableFuture<>();
         var writer = KIT.spawn(LogWriter.create(new Place(), policy, listener.getRef(), nanos -> {}));
@@ -98,7 +98,7 @@ class LogWriterTest {
     }
 
     @Test
-    void entriesThatHaveWaitedAreWrittenTogether() {
+    void queuedEntriesAreWrittenTogether() {
         int count = 100;
         tellAtOnce(
                 FlushPolicy.COMMIT,
@@ -106,11 +106,11 @@ class LogWriterTest {
                         .mapToObj(index -> write(1, OptionalLong.empty(), index))
                         .toArray(LogWriter.Command[]::new));
         listener.expectMessage(new LogWriter.Durable(1, new LogPosition(count, 1)));
-        assertThat(storage.writes()).as("header, entries, zeros ahead, mark").isLessThanOrEqualTo(4);
+        assertThat(storage.writes()).as("header, entries, preallocation, flush marker").isLessThanOrEqualTo(4);
     }
 
     @Test
-    void aCutTakesAwayEntriesThatHaveWaitedBeforeIt() throws IOException {
+    void truncationRemovesEntriesQueuedBeforeIt() throws IOException {
         tellAtOnce(
                 FlushPolicy.COMMIT,
                 write(1, OptionalLong.empty(), 1),
@@ -125,7 +125,7 @@ class LogWriterTest {
     }
 
     @Test
-    void aForceThatIsDueBeforeAConfigurationIsWrittenDoesNotCountForIt() throws IOException {
+    void intervalFsyncDoesNotCoverAConfigurationAppendedAfterIt() throws IOException {
         Entry configuration = new Entry(1, 1, EntryType.CONFIGURATION, Payload.EMPTY);
         tellAtOnce(
                 FlushPolicy.every(HOUR_MILLIS),
@@ -142,13 +142,13 @@ class LogWriterTest {
     }
 
     @Test
-    void whenNothingFollowsDamageToTheLastEntryIsSoonToldFromATornWrite() {
+    void flushMarkerDistinguishesCorruptionOfTheLastEntryFromATornWrite() {
         var writer = writer(FlushPolicy.COMMIT);
         int count = 3;
         for (int i = 0; i < count; i++) {
             forcesFor(writer, EntryType.DATA);
         }
-        int endOfLast = 64 + count * 41; // the segment's header, and frames without payloads
+        int endOfLast = 64 + count * 41; // the segment header plus frames with empty payloads
         listener.awaitAssert(() -> {
             SimulatedStorage damaged = storage.copy();
             damaged.flipBit("00000000000000000001.log", endOfLast - 2, 0);
@@ -158,7 +158,7 @@ class LogWriterTest {
     }
 
     @Test
-    void entriesThatCannotBeWrittenAreNeverCalledDurable() {
+    void entriesThatFailToWriteAreNeverReportedDurable() {
         var writer = writer(FlushPolicy.OS);
         storage.failWriteAfter(0);
         writer.tell(write(1, OptionalLong.empty(), 1));
@@ -169,7 +169,7 @@ class LogWriterTest {
 
     @ParameterizedTest
     @EnumSource(value = FlushPolicy.When.class, mode = Mode.EXCLUDE, names = "COMMIT")
-    void otherPoliciesDoNotWaitForTheDiskWithRecords(FlushPolicy.When when) {
+    void relaxedPoliciesDoNotFsyncRecords(FlushPolicy.When when) {
         var writer = writer(policy(when));
         for (int i = 0; i < 10; i++) {
             assertThat(forcesFor(writer, EntryType.DATA)).isZero();
@@ -178,20 +178,20 @@ class LogWriterTest {
 
     @ParameterizedTest
     @EnumSource
-    void whateverRaftGoesByIsOnDiskBeforeItCounts(FlushPolicy.When when) {
+    void raftControlEntriesAndTruncationsAreAlwaysFsynced(FlushPolicy.When when) {
         var writer = writer(policy(when));
         assertThat(forcesFor(writer, EntryType.NOOP)).isOne();
         forcesFor(writer, EntryType.DATA);
         assertThat(forcesFor(writer, EntryType.CONFIGURATION)).isOne();
         forcesFor(writer, EntryType.DATA);
         int before = storage.forces();
-        forcesFor(writer, OptionalLong.of(2), EntryType.DATA); // the configuration is cut off
+        forcesFor(writer, OptionalLong.of(2), EntryType.DATA); // truncates the configuration entry
         assertThat(storage.forces()).isGreaterThan(before);
     }
 
     @ParameterizedTest
     @EnumSource
-    void anEndInGoodOrderPutsEverythingOnDisk(FlushPolicy.When when) throws IOException {
+    void cleanShutdownFlushesEverything(FlushPolicy.When when) throws IOException {
         var writer = writer(policy(when));
         forcesFor(writer, EntryType.DATA);
         KIT.stop(writer);
@@ -199,7 +199,7 @@ class LogWriterTest {
     }
 
     @Test
-    void afterAnIntervalRecordsAreForcedOnceForAll() {
+    void intervalPolicyFsyncsOncePerInterval() {
         var writer = writer(FlushPolicy.every(50));
         int before = storage.forces();
         forcesFor(writer, EntryType.DATA);
@@ -215,19 +215,19 @@ class LogWriterTest {
     }
 
     @Test
-    void aForceThatFailsLaterIsTheEndAllTheSame() {
+    void failedBackgroundFsyncIsFatal() {
         var writer = writer(FlushPolicy.every(1));
         storage.failForceAfter(0);
         forcesFor(writer, EntryType.DATA);
         assertThat(listener.expectMessageClass(LogWriter.Failed.class).problem())
-                .contains("cannot force");
+                .contains("cannot fsync");
         lastIndex++;
         writer.tell(new LogWriter.Write(
                 7, OptionalLong.empty(), List.of(new Entry(lastIndex, 1, EntryType.DATA, Payload.EMPTY))));
         listener.expectNoMessage();
     }
 
-    /** In a crash: what was not forced is gone. */
+    /** Returns a crash randomizer that discards everything not fsynced. */
     static Random nothingSurvives() {
         return new Random() {
             @Override
@@ -260,7 +260,7 @@ class LogWriterTest {
 
         @Override
         public void setAside() {
-            throw new IllegalStateException("nothing is damaged here");
+            throw new IllegalStateException("unexpected quarantine");
         }
     }
 }

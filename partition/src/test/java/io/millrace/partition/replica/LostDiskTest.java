@@ -16,52 +16,52 @@ class LostDiskTest {
     private static final HardState ADMITTED = new HardState(5, Optional.empty(), 7, false, java.util.List.of());
 
     @Test
-    void whoFoundedTheGroupAndHasNothingYetIsNew() {
+    void bootstrapMemberWithoutStateIsNew() {
         assertThat(begins(HardState.INITIAL, LogFound.NEVER_BEGUN, NO_ENTRIES, true))
                 .isEmpty();
         assertThat(begins(HardState.INITIAL, LogFound.THERE, NO_ENTRIES, true)).isEmpty();
     }
 
     @Test
-    void whoJoinsLaterMayHaveBeenThereBefore() {
+    void joiningMemberWithoutStateStartsRecovering() {
         assertThat(begins(HardState.INITIAL, LogFound.NEVER_BEGUN, NO_ENTRIES, false))
                 .contains(HardState.recovering(0, Optional.empty(), 42));
         assertThat(begins(ADMITTED, LogFound.THERE, NO_ENTRIES, false)).isEmpty();
     }
 
     @Test
-    void whoHasBothGoesOn() {
+    void memberWithJournalAndLogHasLostNothing() {
         assertThat(begins(VOTED, LogFound.THERE, ENTRIES, true)).isEmpty();
         assertThat(begins(VOTED, LogFound.THERE, NO_ENTRIES, true)).isEmpty();
     }
 
     @Test
-    void aLostJournalIsReplacedByOneOfTheLogsTerm() {
+    void lostJournalIsReplacedUsingTheLastTermOfTheLog() {
         assertThat(begins(HardState.INITIAL, LogFound.THERE, ENTRIES, true))
                 .contains(HardState.recovering(4, Optional.empty(), 42));
     }
 
-    /** LevelDB passes over what it cannot read at the end of its own log. */
+    /** LevelDB skips unreadable records at the end of its own log. */
     @Test
-    void soIsOneThatHasLostItsEnd() {
+    void journalThatLostItsTailIsReplaced() {
         assertThat(begins(new HardState(3, Optional.of(new NodeId(2))), LogFound.THERE, ENTRIES, true))
                 .contains(HardState.recovering(4, Optional.empty(), 42));
     }
 
     @Test
-    void aLostLogLeavesTheVote() {
+    void lostLogKeepsTheVote() {
         assertThat(begins(VOTED, LogFound.NEVER_BEGUN, NO_ENTRIES, true))
                 .contains(HardState.recovering(5, VOTED.vote(), 1));
     }
 
     @Test
-    void soDoesADamagedOne() {
+    void corruptedLogKeepsTheVote() {
         assertThat(begins(VOTED, LogFound.DAMAGED, NO_ENTRIES, true))
                 .contains(HardState.recovering(5, VOTED.vote(), 1));
     }
 
     @Test
-    void aDiskThatIsLostAgainIsYetAnotherOne() {
+    void repeatedDataLossIncrementsTheIncarnation() {
         assertThat(begins(HardState.recovering(0, Optional.empty(), 7), LogFound.NEVER_BEGUN, NO_ENTRIES, true))
                 .contains(HardState.recovering(0, Optional.empty(), 8));
     }

@@ -10,7 +10,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A journal in memory is lost with its actor system. */
+/** Tests recovery from a lost journal. The in-memory journal is lost whenever its actor system stops. */
 class LostJournalTest {
     private final Path directory;
 
@@ -22,7 +22,7 @@ class LostJournalTest {
         void live(ActorTestKit kit, ReplicaGroup group);
     }
 
-    /** Of a partition that was made on broker 1. */
+    /** Runs one incarnation of a partition that was created on broker 1. */
     private void live(Life life) {
         ActorTestKit kit = ActorTestKit.create(ReplicaGroup.CONFIG);
         try (ReplicaGroup group = new ReplicaGroup(kit, directory, 1, PartitionSettings.DEFAULT, 1)) {
@@ -40,7 +40,7 @@ class LostJournalTest {
                 .isEqualTo(broker);
     }
 
-    /** From this life on, the third being the last: nothing of the earlier ones is lost. */
+    /** Runs incarnations {@code first} to 3. Each adds a record and checks that the earlier ones survive. */
     private void eachLifeAddsARecord(int first) {
         for (int lives = first; lives <= 3; lives++) {
             int records = lives;
@@ -53,13 +53,13 @@ class LostJournalTest {
     }
 
     @Test
-    void aReplicaWithoutOthersGoesOnWithItsLog() {
+    void soleReplicaContinuesWithItsLog() {
         eachLifeAddsARecord(1);
     }
 
-    /** Its log's membership still names the disk that it had. */
+    /** The membership in its log still has the old incarnation. */
     @Test
-    void itCanBeMovedAfterwards() {
+    void replicaCanBeReassignedAfterLosingItsJournal() {
         live((kit, group) -> group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a"));
         live((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "b");
@@ -67,9 +67,9 @@ class LostJournalTest {
         });
     }
 
-    /** Then its log's membership names another disk than its first. */
+    /** The membership in its log then has a later incarnation than the original one. */
     @Test
-    void whatCameBackToItIsKept() {
+    void replicaReassignedBackKeepsItsRecords() {
         live((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a");
             relocate(kit, group, 7, 2);
@@ -81,9 +81,9 @@ class LostJournalTest {
         eachLifeAddsARecord(2);
     }
 
-    /** It did not found the group: nothing but its log tells that it is the only one who votes. */
+    /** The replica did not bootstrap the group, so only its log shows that it is the sole voter. */
     @Test
-    void whatWasMovedToItIsKept() {
+    void reassignedReplicaKeepsItsRecords() {
         live((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a", "b");
             group.joined = 1;
@@ -103,9 +103,9 @@ class LostJournalTest {
         }
     }
 
-    /** By what it has of its log it is the only one who votes; that was true before the partition went elsewhere. */
+    /** Its partial log shows it as the sole voter, but that predates the reassignment. */
     @Test
-    void whoIsBeingCopiedToHasNoVote() {
+    void replicaBeingCopiedCannotVote() {
         live((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a");
             group.stop(1);

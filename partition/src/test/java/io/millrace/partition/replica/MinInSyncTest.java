@@ -10,7 +10,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A topic that takes records only while enough replicas are in sync. */
+/** Tests that a topic accepts writes only while enough replicas are in sync. */
 class MinInSyncTest {
     private static final ActorTestKit KIT = ActorTestKit.create("min-in-sync", ReplicaGroup.CONFIG);
 
@@ -20,10 +20,10 @@ class MinInSyncTest {
     }
 
     @Test
-    void recordsAreRefusedWhileAReplicaIsMissingThatTheTopicAsksFor(@TempDir Path directory) {
+    void writesAreRejectedWhileTooFewReplicasAreInSync(@TempDir Path directory) {
         try (ReplicaGroup group = new ReplicaGroup(
                 KIT,
-                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.AMPLE),
+                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
                 ReplicaGroup.PATIENT_RAFT,
                 11_000,
                 PartitionSettings.DEFAULT,
@@ -56,7 +56,7 @@ class MinInSyncTest {
 
     private static void setMinInSync(ReplicaGroup group, LeaderObserved leader, int replicas) {
         group.reconfigureMinInSync(replicas);
-        group.status(leader.replica().brokerId()); // its answer says that what was told before has arrived
+        group.status(leader.replica().brokerId()); // the response proves that the earlier message was processed
     }
 
     private static void awaitAnswer(

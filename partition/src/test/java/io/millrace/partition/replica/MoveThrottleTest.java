@@ -20,17 +20,17 @@ class MoveThrottleTest {
     private record Sent(long atMillis, int bytes) {}
 
     @Example
-    void whoComesFirstGoesAtOnceAndTheOthersInTheirOrder() {
+    void firstSenderProceedsImmediatelyAndOthersWaitInOrder() {
         MoveThrottle throttle = new MoveThrottle(() -> 10 * MIB);
         assertThat(throttle.take(MIB, 5_000)).isZero();
         assertThat(throttle.take(MIB, 5_000)).isEqualTo(100);
         assertThat(throttle.take(MIB, 5_000)).isEqualTo(200);
         assertThat(throttle.take(MIB, 5_050)).isEqualTo(250);
-        assertThat(throttle.take(MIB, 6_000)).as("all is paid").isZero();
+        assertThat(throttle.take(MIB, 6_000)).as("the debt is paid off").isZero();
     }
 
     @Example
-    void whatIsNotSentIsGivenBackAndWhatWasMoreIsOwed() {
+    void unusedBytesAreRefundedAndExtraBytesAreCharged() {
         MoveThrottle throttle = new MoveThrottle(() -> 10 * MIB);
         assertThat(throttle.take(MIB, 0)).isZero();
         throttle.giveBack(MIB);
@@ -41,7 +41,7 @@ class MoveThrottleTest {
     }
 
     @Example
-    void withoutALimitNobodyWaits() {
+    void unlimitedRateNeverDelays() {
         MoveThrottle throttle = new MoveThrottle(() -> MoveThrottle.UNLIMITED);
         for (int i = 0; i < 1_000; i++) {
             assertThat(throttle.take(MIB, i / 100)).isZero();
@@ -49,38 +49,41 @@ class MoveThrottleTest {
     }
 
     @Example
-    void anHourInWhichNothingWasSentIsNotSaved() {
+    void idleTimeAccumulatesOnlyASmallBurst() {
         MoveThrottle throttle = new MoveThrottle(() -> 10 * MIB);
         assertThat(throttle.take(MIB, 0)).isZero();
         assertThat(throttle.take(MIB, 3_600_000)).isZero();
-        assertThat(throttle.take(MIB, 3_600_000)).as("a tenth of a second is").isZero();
+        assertThat(throttle.take(MIB, 3_600_000)).as("100 ms of burst capacity").isZero();
         assertThat(throttle.take(MIB, 3_600_000)).isEqualTo(100);
     }
 
     @Example
-    void anotherLimitHoldsFromTheNextMessageOn() {
+    void rateChangeAppliesToTheNextSend() {
         AtomicLong limit = new AtomicLong(MoveThrottle.UNLIMITED);
         MoveThrottle throttle = new MoveThrottle(limit::get);
         for (int i = 0; i < 100; i++) {
             assertThat(throttle.take(MIB, i)).isZero();
-            throttle.giveBack(MIB); // to nobody
+            throttle.giveBack(MIB); // has no effect while the rate is unlimited
         }
         limit.set(10 * MIB);
         assertThat(throttle.take(MIB, 100)).isZero();
-        assertThat(throttle.take(MIB, 100)).as("a tenth of a second is saved").isZero();
+        assertThat(throttle.take(MIB, 100)).as("100 ms of burst capacity").isZero();
         assertThat(throttle.take(MIB, 100)).isEqualTo(100);
         limit.set(20 * MIB);
-        assertThat(throttle.take(MIB, 100)).as("2 MiB are owed").isEqualTo(100);
+        assertThat(throttle.take(MIB, 100)).as("a debt of 2 MiB").isEqualTo(100);
         limit.set(MoveThrottle.UNLIMITED);
         assertThat(throttle.take(MIB, 100)).isZero();
         limit.set(MIB);
-        assertThat(throttle.take(MIB, 100)).as("what was owed is forgotten").isZero();
+        assertThat(throttle.take(MIB, 100)).as("the debt was cleared").isZero();
         assertThat(throttle.take(MIB, 100)).isEqualTo(1_000);
     }
 
-    /** Members that have all there is to get, on timers that are late: over any second the limit holds, and it is used. */
+    /**
+     * With members that always have data to fetch and timers that fire late, every second stays within the limit and
+     * the rate is fully used.
+     */
     @Property(tries = 50)
-    void howeverManyMembersCatchUpTheLimitHoldsAndIsUsed(@ForAll long seed) {
+    void rateIsRespectedAndFullyUsedWithAnyNumberOfMembers(@ForAll long seed) {
         Random random = new Random(seed);
         long bytesPerSecond = (1 + random.nextInt(100)) * (long) MIB;
         int members = 1 + random.nextInt(10);
@@ -102,7 +105,7 @@ class MoveThrottleTest {
         long[] perSecond = new long[(int) (endMillis / 1_000)];
         sent.forEach(one -> perSecond[(int) (one.atMillis() / 1_000)] += one.bytes());
         for (long bytes : perSecond) {
-            // And what was saved, and one message of each member that was let go by what another gave back.
+            // Allow for the burst capacity, and for one message per member released by another member's refund.
             assertThat(bytes).isLessThanOrEqualTo(bytesPerSecond * 11 / 10 + 2L * MIB * (members + 1));
         }
         long all = sent.stream().mapToLong(Sent::bytes).sum();

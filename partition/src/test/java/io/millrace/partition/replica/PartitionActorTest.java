@@ -58,7 +58,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void recordsGetOffsetsWithoutGapsAndAreReadBackAsWritten() {
+    void recordsGetConsecutiveOffsetsAndAreReadBackUnchanged() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             assertThat(((Produced) group.produce(leader, "a", "b")).baseOffset())
@@ -69,7 +69,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void whatIsDecidedInAnotherTermIsNotWritten() {
+    void produceForAnotherTermIsRejected() {
         try (ReplicaGroup group = group(7)) {
             LeaderObserved leader = group.awaitLeader(0);
             TestProbe<PartitionReply> replies = kit.createTestProbe();
@@ -88,7 +88,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aReplicaCoordinatesNothingByItself() {
+    void replicaRejectsCoordinatorRequests() {
         try (ReplicaGroup group = group(7)) {
             LeaderObserved leader = group.awaitLeader(0);
             TestProbe<PartitionReply> replies = kit.createTestProbe();
@@ -100,7 +100,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aSingleReplicaServesAlone() {
+    void singleReplicaServesWritesAndReads() {
         try (ReplicaGroup group = group(7)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             assertThat(group.produce(leader, "a")).isInstanceOf(Produced.class);
@@ -109,7 +109,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void acknowledgedRecordsSurviveTheLeaderAndTheRestartOfAll() {
+    void acknowledgedRecordsSurviveFailoverAndFullRestart() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved first = group.awaitLeader(0);
             group.produce(ref(first), "a", "b", "c");
@@ -134,7 +134,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void manyRequestsBecomeFewProposalsAndEachGetsItsOwnAnswer() {
+    void requestsAreBatchedIntoFewProposalsAndAcknowledgedIndividually() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             long before = group.status(leader.replica().brokerId()).lastIndex();
@@ -154,11 +154,11 @@ class PartitionActorTest {
     }
 
     @Test
-    void aFollowerTakesNothingAndNamesTheLeader() {
+    void followerRejectsWritesAndReportsTheLeader() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             int follower = leader.replica().brokerId() % 3 + 1;
-            // A majority may have made the leader before this follower heard of it.
+            // The leader may have been elected before this follower learned of it.
             kit.createTestProbe().awaitAssert(ReplicaGroup.PATIENCE, () -> {
                 NotLeader answer = (NotLeader) group.produce(group.replica(follower), "a");
                 assertThat(answer.leader()).hasValue(leader.replica().brokerId());
@@ -168,7 +168,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aLongPollIsAnsweredWhenARecordIsCommittedAndEmptyWhenItsTimeIsOver() {
+    void longPollCompletesOnCommitOrReturnsEmptyOnTimeout() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
@@ -184,7 +184,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void anOffsetOutsideTheLogIsRefusedWithTheRange() {
+    void offsetOutOfRangeReportsTheValidRange() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             group.produce(leader, "a", "b");
@@ -196,7 +196,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aFetchIsBoundedByItsBytesButGivesAtLeastOneBatch() {
+    void fetchRespectsMaxBytesButReturnsAtLeastOneBatch() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             for (int i = 0; i < 20; i++) {
@@ -212,7 +212,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aFetchThatCanHoldNoMoreIsAnsweredAtOnceHoweverMuchWasWanted() {
+    void fetchThatHitsMaxBytesDoesNotWaitForMinBytes() {
         try (ReplicaGroup group = group(1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             group.produce(leader, "x".repeat(1_000));
@@ -225,7 +225,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void withoutAMajorityNothingIsAcknowledged() {
+    void nothingIsAcknowledgedWithoutQuorum() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             int broker = leader.replica().brokerId();
@@ -241,7 +241,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void beyondTheQueueLimitProducesAreRefusedAtOnce() {
+    void produceIsRejectedImmediatelyWhenTheQueueIsFull() {
         PartitionSettings small =
                 new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 0);
         try (ReplicaGroup group = group(small, 1, 2, 3)) {
@@ -258,7 +258,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aRequestThatLingersInVainIsWrittenAlone() {
+    void loneRequestIsWrittenAfterTheLingerTime() {
         PartitionSettings lingering =
                 new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 200);
         try (ReplicaGroup group = group(lingering, 1)) {
@@ -282,9 +282,9 @@ class PartitionActorTest {
         }
     }
 
-    /** Else a topic that is deleted to make room would leave much of it where it is. */
+    /** Otherwise, deleting a topic to free disk space would leave much of its data behind. */
     @Test
-    void deletingAReplicaThatHasFailedRemovesItsFilesAndWhatWasSetAside() throws IOException {
+    void deletingAFailedReplicaRemovesItsFilesAndQuarantinedCopy() throws IOException {
         long topicId = lastTopicId + 1;
         Path root = directory.resolve("broker-1");
         Path files = root.resolve(new ReplicaId("orders", topicId, 0, 1).group());
@@ -305,13 +305,13 @@ class PartitionActorTest {
     }
 
     @Test
-    void aDeletedReplicaAnswersWhatWaitsInIt() {
+    void deletedReplicaRespondsToPendingRequests() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             int broker = leader.replica().brokerId();
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             ref(leader).tell(new PartitionCommand.Fetch(1, 0, 1_000, 1, 60_000, probe.getRef()));
-            group.cutOff(broker); // what is proposed now stays on its way
+            group.cutOff(broker); // the next proposal stays in flight
             ref(leader).tell(new PartitionCommand.Produce(2, ReplicaGroup.batch("a"), 1, probe.getRef()));
             group.replica(broker).tell(ReplicaMessage.Delete.INSTANCE);
             assertThat(List.of(
@@ -323,7 +323,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aReplicaThatCannotOpenItsLogSaysWhyAndCanBeDeleted() throws IOException {
+    void replicaThatCannotOpenItsLogReportsTheCauseAndCanBeDeleted() throws IOException {
         long topicId = lastTopicId + 1;
         Path files = directory.resolve("broker-1").resolve(new ReplicaId("orders", topicId, 0, 1).group());
         Files.createDirectories(files.getParent());
@@ -340,7 +340,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aReplicaWhoseJournalFailsServesNothingMoreAndSaysSo() {
+    void journalFailureStopsTheReplicaAndIsReported() {
         PersistenceTestKit journal = PersistenceTestKit.create(kit.system());
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
@@ -365,7 +365,7 @@ class PartitionActorTest {
     }
 
     @Test
-    void aJournalWithoutRoomIsTheWholeBrokersTrouble() {
+    void journalOutOfSpaceIsPublishedToTheBroker() {
         PersistenceTestKit journal = PersistenceTestKit.create(kit.system());
         TestProbe<JournalOutOfSpace> broker = kit.createTestProbe();
         kit.system().eventStream().tell(new EventStream.Subscribe<>(JournalOutOfSpace.class, broker.getRef()));

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What becomes of batches that are sent again, at each point of the first one's way. */
+/** Tests how retried batches are handled at each stage of the original request. */
 class ProposalsTest {
     private static final TestInbox<PartitionReply> ANYONE = TestInbox.create();
     private static final long PRODUCER = 7;
@@ -41,7 +41,7 @@ class ProposalsTest {
 
         @Override
         public void settled(Placed request) {
-            answers.add(request.request().requestId() + " at once " + request.baseOffset());
+            answers.add(request.request().requestId() + " immediately at " + request.baseOffset());
         }
 
         @Override
@@ -58,7 +58,7 @@ class ProposalsTest {
                 .isTrue();
     }
 
-    /** Proposes, if there is anything new. */
+    /** Makes the next proposal, if there is one. */
     private Optional<Proposal> propose() {
         Optional<Proposal> proposal = proposals.next(nextOffset, 1, sequencing);
         proposal.ifPresent(made -> nextOffset = made.nextOffset());
@@ -86,7 +86,7 @@ class ProposalsTest {
     }
 
     @Test
-    void requestsLingerFromWhenTheFirstCame() {
+    void lingerTimeCountsFromTheFirstRequest() {
         lingerFiveMillis(1_000, 10);
         offer(0, 1);
         nowNanos += 2_000_000;
@@ -102,7 +102,7 @@ class ProposalsTest {
     }
 
     @Test
-    void aProposalIsFullWithSoManyRequests() {
+    void proposalIsFullAtTheRequestLimit() {
         lingerFiveMillis(1_000, 2);
         offer(0, 1);
         offer(1, 1);
@@ -112,7 +112,7 @@ class ProposalsTest {
     }
 
     @Test
-    void aRepetitionOfWhatIsOnItsWayIsAnsweredTogetherWithIt() {
+    void retryOfAnInFlightBatchIsAcknowledgedWithIt() {
         offer(0, 2);
         append(propose().orElseThrow());
         offer(2, 3);
@@ -130,7 +130,7 @@ class ProposalsTest {
     }
 
     @Test
-    void aRepetitionInTheSameProposalIsLeftOutOfIt() {
+    void retryInTheSameProposalIsNotWrittenTwice() {
         offer(0, 2);
         offer(0, 2);
         offer(2, 1);
@@ -143,7 +143,7 @@ class ProposalsTest {
     }
 
     @Test
-    void aRepetitionOfWhatIsCommittedIsAnsweredAtOnce() {
+    void retryOfACommittedBatchIsAcknowledgedImmediately() {
         offer(0, 2);
         append(propose().orElseThrow());
         commitAll();
@@ -151,13 +151,13 @@ class ProposalsTest {
         append(propose().orElseThrow());
         answers.clear();
 
-        offer(0, 2); // while the other one is on its way
+        offer(0, 2); // while the second batch is in flight
         assertThat(propose()).isEmpty();
-        assertThat(answers).containsExactly("3 at once 0");
+        assertThat(answers).containsExactly("3 immediately at 0");
     }
 
     @Test
-    void whatIsRefusedHoldsUpNothingBehindIt() {
+    void outOfOrderRequestDoesNotBlockLaterRequests() {
         offer(0, 2);
         offer(5, 2);
         offer(2, 2);
@@ -170,12 +170,12 @@ class ProposalsTest {
     }
 
     @Test
-    void batchesThatOvertookEachOtherAreProposedInOrder() {
+    void reorderedBatchesAreProposedInSequenceOrder() {
         offer(3, 1);
         offer(1, 2);
         assertThat(propose()).isEmpty();
         offer(4, 1);
-        proposals.refuseEarly(sequencing); // none of them has waited for long
+        proposals.refuseEarly(sequencing); // none has waited a full round yet
         offer(0, 1);
         offer(7, 1);
         Proposal proposal = propose().orElseThrow();
@@ -190,7 +190,7 @@ class ProposalsTest {
     }
 
     @Test
-    void whoeverWaitsWhenTheLeadershipEndsHearsOfIt() {
+    void heldRequestsFailWhenLeadershipIsLost() {
         offer(3, 1);
         propose();
         proposals.drainWaiting(request -> answers.add(request.requestId() + " not done"));
@@ -205,7 +205,7 @@ class ProposalsTest {
     }
 
     @Test
-    void repetitionsShareTheFateOfALostProposal() {
+    void retriesShareTheOutcomeOfALostProposal() {
         offer(0, 2);
         append(propose().orElseThrow());
         offer(0, 2);
@@ -222,20 +222,20 @@ class ProposalsTest {
     }
 
     @Test
-    void theCountersTellHowManyRequestsAndRecordsWereMerged() {
+    void countersReportMergedRequestsAndRecords() {
         assertThat(proposals.counters()).isEqualTo(ProposalCounters.NONE);
         offer(0, 2);
         append(propose().orElseThrow());
         offer(2, 3);
         offer(5, 4);
-        offer(5, 4); // a repetition is answered, and not proposed
+        offer(5, 4); // a retry is acknowledged but not proposed
         append(propose().orElseThrow());
 
         assertThat(proposals.counters()).isEqualTo(new ProposalCounters(2, 3, 9));
     }
 
     @Test
-    void eachProposalThatIsCommittedTellsHowLongThatTook() {
+    void commitLatencyIsReportedForEachCommittedProposal() {
         offer(0, 1);
         append(propose().orElseThrow());
         nowNanos = 5;
@@ -249,7 +249,7 @@ class ProposalsTest {
     }
 
     @Test
-    void whateverBecomesOfARequestItsRoomInTheQueueIsFreedOnce() {
+    void rejectedRequestReleasesItsQueueCapacityExactlyOnce() {
         Proposals small = new Proposals(
                 new PartitionSettings(1, 1 << 20, 2, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 0),
                 () -> nowNanos,

@@ -33,8 +33,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A member that recovers from every prefix of its journal, with every log that may be on the disk beside it: a crash may come
- * after any event, and the log follows the journal.
+ * Tests recovery from every prefix of the journal, combined with every log that can exist alongside it. A crash can
+ * follow any event, and the log is written after the journal.
  */
 class RaftActorJournalTest {
     private static final ActorTestKit KIT = ActorTestKit.create("journals", ReplicaGroup.CONFIG);
@@ -44,7 +44,7 @@ class RaftActorJournalTest {
     private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
     private final TestProbe<PeerMessage> peer = KIT.createTestProbe();
 
-    /** What is there after a step; an event that is in the journal beyond it may be there as well. */
+    /** The durable state after a step. The journal may already contain events of the next step. */
     private record Moment(int events, Path directory, LogPosition last) {}
 
     @AfterAll
@@ -53,7 +53,7 @@ class RaftActorJournalTest {
     }
 
     @Test
-    void everyPrefixOfTheJournalIsRecoveredWithEveryLogBesideIt(@TempDir Path root) throws IOException {
+    void recoversFromEveryJournalPrefixWithEveryPossibleLog(@TempDir Path root) throws IOException {
         MovableDisk disk = new MovableDisk(Files.createDirectories(root.resolve("life")));
         EventSourcedBehaviorTestKit<RaftCommand, TermAndVote, TermAndVote> member = member(disk);
         awaitStart();
@@ -65,14 +65,14 @@ class RaftActorJournalTest {
             answer();
             moments.add(moment(root, disk, journal, status(member).lastPosition()));
         }
-        assertThat(journal).as("terms, and votes").hasSize(6);
+        assertThat(journal).as("term and vote changes").hasSize(6);
 
         for (int step = 0; step < moments.size(); step++) {
             Moment moment = moments.get(step);
             int possible = step + 1 < moments.size() ? moments.get(step + 1).events() : journal.size();
             for (int events = moment.events(); events <= possible; events++) {
                 disk.moveTo(copy(moment.directory(), root.resolve("after-" + step + "-with-" + events)));
-                // Not initialize(), which starts the member with an empty journal first.
+                // Do not use initialize(), which first starts the member with an empty journal.
                 member.persistenceTestKit().clearByPersistenceId(journalId);
                 member.persistenceTestKit().persistForRecovery(journalId, List.copyOf(journal.subList(0, events)));
                 member.restart();
@@ -87,7 +87,7 @@ class RaftActorJournalTest {
         }
     }
 
-    /** It refuses whom it has not voted for in its term, and follows no leader of an earlier one. */
+    /** Asserts that the member rejects other candidates in the term it voted in, and leaders of earlier terms. */
     private void keepsItsWord(EventSourcedBehaviorTestKit<RaftCommand, TermAndVote, TermAndVote> member) {
         long term = member.getState().term();
         LogPosition ahead = new LogPosition(1_000, term);
@@ -108,7 +108,7 @@ class RaftActorJournalTest {
         assertThat(answer()).isEqualTo(new Message.VoteResponse(SELF, THIRD, term + 1, true));
     }
 
-    /** Votes, entries of several leaders, one of which changes the membership, and a cut. */
+    /** Returns a scenario with votes, entries from several leaders, a membership change and a truncation. */
     private static List<Message> life() {
         LogPosition first = new LogPosition(1, 5);
         LogPosition second = new LogPosition(2, 5);
@@ -122,7 +122,7 @@ class RaftActorJournalTest {
                 append(SECOND, 11, new LogPosition(3, 8), noOp(4, 11)));
     }
 
-    /** A request that is heard although there is a leader, because that one has asked for it. */
+    /** Returns a vote request from a leadership transfer, which is processed even though a leader exists. */
     private static Message handOver(NodeId candidate, long term, LogPosition last) {
         return new Message.VoteRequest(candidate, SELF, term, last, true);
     }
@@ -151,7 +151,7 @@ class RaftActorJournalTest {
         return new RaftCommand.Deliver(new PeerMessage("", peer.getRef(), message));
     }
 
-    /** It is sent when what it says is on the disk. */
+    /** Returns the next response, which the member sends only once its content is durable. */
     private Message answer() {
         return peer.receiveMessage(ReplicaGroup.PATIENCE).message();
     }
@@ -189,7 +189,7 @@ class RaftActorJournalTest {
                 EventSourcedBehaviorTestKit.enabledSerializationSettings().withVerifyCommands(false));
     }
 
-    /** Its member finds other files there when it starts again. */
+    /** A disk whose directory can be swapped between restarts. */
     private static final class MovableDisk implements Disk {
         private volatile Path directory;
 
@@ -202,7 +202,7 @@ class RaftActorJournalTest {
         }
 
         private Disk current() {
-            return Disk.in(directory, () -> DiskSpace.AMPLE);
+            return Disk.in(directory, () -> DiskSpace.NORMAL);
         }
 
         @Override
@@ -222,7 +222,7 @@ class RaftActorJournalTest {
 
         @Override
         public DiskSpace space() {
-            return DiskSpace.AMPLE;
+            return DiskSpace.NORMAL;
         }
     }
 }

@@ -39,7 +39,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** One member alone; the test is its owner and the other two. Time stands still for it: only messages move it. */
+/**
+ * Tests a single member. The test acts as its owner and as the other two members. The clock is frozen, so only messages
+ * drive the member.
+ */
 class RaftActorTest {
     private static final RaftSettings NEVER_BY_ITSELF =
             new RaftSettings(1_000_000, 10_000_000, 20_000_000, 10, 1 << 20, 8 << 20, 64);
@@ -63,7 +66,7 @@ class RaftActorTest {
 
     RaftActorTest(@TempDir Path directory) {
         this.directory = directory;
-        this.disk = Disk.in(directory, () -> DiskSpace.AMPLE);
+        this.disk = Disk.in(directory, () -> DiskSpace.NORMAL);
         member = start();
     }
 
@@ -85,7 +88,7 @@ class RaftActorTest {
         return KIT.spawn(member(id, disk, openLogs, campaigns, founders, others, owner.getRef()));
     }
 
-    /** A founder, with the second and the third. */
+    /** Returns a bootstrap member of a group with the second and third nodes. */
     static Behavior<RaftCommand> member(ReplicaId id, Disk disk, OpenLogs openLogs, ActorRef<RaftEvent> owner) {
         return member(id, disk, openLogs, new Campaigns(), Set.of(SELF, SECOND, THIRD), 2, owner);
     }
@@ -157,7 +160,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aMessageOfAnotherClusterIsIgnored() {
+    void messageFromAnotherClusterIsIgnored() {
         awaitStart();
         member.tell(new RaftCommand.Deliver(
                 new PeerMessage("other", peer.getRef(), new Message.VoteRequest(SECOND, SELF, 9, LogPosition.ZERO))));
@@ -166,7 +169,7 @@ class RaftActorTest {
     }
 
     @Test
-    void whoStopsHasItsLogOpenNoMore() {
+    void stoppingUnregistersTheLog() {
         awaitStart();
         assertThat(openLogs.after("")).isPresent();
         KIT.stop(member, ReplicaGroup.PATIENCE);
@@ -174,13 +177,13 @@ class RaftActorTest {
     }
 
     @Test
-    void whoStandsForElectionIsAnsweredAlthoughTheLogWasNotOpenYet() {
+    void preVoteReceivedDuringStartupGetsAResponse() {
         deliver(new Message.PreVoteRequest(SECOND, SELF, 1, LogPosition.ZERO));
         assertThat(answer()).isEqualTo(new Message.PreVoteResponse(SELF, SECOND, 1, true));
     }
 
     @Test
-    void itStandsForElectionWhenItsTurnComesAndGivesItBackWhenThereIsALeader() {
+    void campaignsOnceGrantedAPermitAndReleasesItWhenALeaderIsKnown() {
         awaitStart();
         Campaigns.Turn others = campaigns.newTurn(() -> {});
         others.ask(false);
@@ -200,7 +203,7 @@ class RaftActorTest {
     }
 
     @Test
-    void whoFoundedAloneAndComesBackToOthersBeginsAnewButWhoIsAloneHasLostAll() throws IOException {
+    void lostLogIsFatalForASoleReplicaButRebuiltIfOthersExist() throws IOException {
         awaitStart();
         KIT.stop(member, ReplicaGroup.PATIENCE);
         member = start(Set.of(SELF), 0);
@@ -217,12 +220,12 @@ class RaftActorTest {
         awaitStart();
         member.tell(RaftCommand.Campaign.INSTANCE);
         assertThat(status().role())
-                .as("it has no vote until the others have taken it in")
+                .as("cannot vote until the other members readmit it")
                 .isEqualTo(Role.FOLLOWER);
     }
 
     @Test
-    void whoStopsGivesItsTurnBack() {
+    void stoppingReleasesTheElectionPermit() {
         awaitStart();
         member.tell(RaftCommand.Campaign.INSTANCE);
         TestProbe<String> next = KIT.createTestProbe();
@@ -234,7 +237,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aVoteIsInTheJournalAndOutlivesTheMember() {
+    void voteIsJournaledAndSurvivesRestart() {
         awaitStart();
         askForVote(SECOND, 5);
         assertThat(answer()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 5, true));
@@ -251,9 +254,9 @@ class RaftActorTest {
         assertThat(answer()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 5, true));
     }
 
-    /** Snapshots of a journal are not forced to disk: a power failure may leave one that cannot be read. */
+    /** Journal snapshots are not fsynced, so a power failure can leave one unreadable. */
     @Test
-    void aVoteOutlivesTheMemberThoughOlderOnesAreDeletedAndNoSnapshotCanBeRead() {
+    void voteSurvivesRestartWithDeletedEventsAndUnreadableSnapshot() {
         awaitStart();
         long terms = 350;
         for (long term = 1; term <= terms; term++) {
@@ -269,7 +272,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aVoteThatCannotBeJournaledIsNotGivenAndTheMemberStops() {
+    void journalFailureWithholdsTheVoteAndStopsTheMember() {
         awaitStart();
         JOURNAL.failNextPersisted(journalId);
         askForVote(SECOND, 5);
@@ -282,7 +285,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aTermIsInTheJournalBeforeAnEntryOfItIsAccepted() {
+    void termIsJournaledBeforeItsEntriesAreAccepted() {
         awaitStart();
         JOURNAL.failNextPersisted(journalId);
         deliver(new Message.AppendRequest(SECOND, SELF, 3, LogPosition.ZERO, List.of(), 0));
@@ -291,7 +294,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aJournalThatCannotBeReadEndsTheMemberWithAReason() {
+    void unreadableJournalStopsTheMemberWithAReason() {
         awaitStart();
         askForVote(SECOND, 5);
         answer();
@@ -305,7 +308,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aLogThatCannotBeOpenedEndsTheMemberWithAReason() throws IOException {
+    void logThatCannotBeOpenedStopsTheMemberWithAReason() throws IOException {
         awaitStart();
         KIT.stop(member, ReplicaGroup.PATIENCE);
         deleteLog();
@@ -333,7 +336,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aMemberWhoseLogIsGoneHasNoVoteAndSaysThatItsDiskIsAnother() throws IOException {
+    void memberWithLostLogCannotVoteAndReportsANewIncarnation() throws IOException {
         awaitStart();
         askForVote(SECOND, 5);
         answer();
@@ -351,7 +354,7 @@ class RaftActorTest {
     }
 
     @Test
-    void soHasOneWhoseJournalIsGone() {
+    void memberWithLostJournalCannotVoteAndReportsANewIncarnation() {
         awaitStart();
         append(SECOND, 3, LogPosition.ZERO, entry(1, 3));
         assertThat(accepted()).isEqualTo(1);
@@ -367,7 +370,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aDamagedLogIsSetAsideAndTheMemberRebuilt() throws IOException {
+    void corruptedLogIsQuarantinedAndRebuilt() throws IOException {
         stopWithDamagedLog();
 
         member = start();
@@ -379,7 +382,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aDamagedLogIsSetAsideIfEnoughOthersHoldItNowWhoeverFoundedTheGroup() throws IOException {
+    void quarantineDependsOnCurrentReplicasNotBootstrapMembers() throws IOException {
         stopWithDamagedLog();
 
         member = start(Set.of(SELF, SECOND, THIRD), 1);
@@ -413,10 +416,10 @@ class RaftActorTest {
         }
     }
 
-    /** Leads term 1; its no-op is committed. */
+    /** Makes the member the leader of term 1, with its no-op entry committed. */
     private void lead() {
         awaitStart();
-        deliver(new Message.AppendAccepted(SECOND, SELF, 0, 0)); // says where to find it
+        deliver(new Message.AppendAccepted(SECOND, SELF, 0, 0)); // gives the member the peer's ActorRef
         member.tell(RaftCommand.Campaign.INSTANCE);
         deliver(new Message.PreVoteResponse(SECOND, SELF, 1, true));
         deliver(new Message.VoteResponse(SECOND, SELF, 1, true));
@@ -425,18 +428,18 @@ class RaftActorTest {
     }
 
     @Test
-    void aChangeOfTheMembershipIsThereAfterARestart() {
+    void membershipChangeSurvivesRestart() {
         lead();
         member.tell(new RaftCommand.SetTarget(Set.of(SELF, SECOND)));
         assertThat(status().membership().voters()).containsExactly(SELF, SECOND);
         deliver(new Message.AppendAccepted(SECOND, SELF, 1, 2));
-        await(RaftEvent.Committed.class); // so it is on the own disk too, which is one of two
+        await(RaftEvent.Committed.class); // with two voters, a commit implies that the entry is on the local disk
         restart();
         assertThat(status().membership().voters()).containsExactly(SELF, SECOND);
     }
 
     @Test
-    void proposalsWaitForTheEndOfATransferOfLeadership() {
+    void proposalsAreQueuedDuringLeadershipTransfer() {
         lead();
         TestProbe<TransferOutcome> asker = KIT.createTestProbe();
         member.tell(new RaftCommand.TransferLeadership(THIRD, asker.getRef()));
@@ -446,12 +449,12 @@ class RaftActorTest {
         deliver(new Message.VoteRequest(THIRD, SELF, 2, new LogPosition(1, 1), true));
         asker.expectMessage(new TransferOutcome.HandedOver());
         assertThat(await(RaftEvent.ProposalRefused.class).proposalId()).isEqualTo(77);
-        // And only then that it leads no more: whoever hears that first takes what is on its way for perhaps done.
+        // The role change must come second. Otherwise the owner would report the proposal's outcome as unknown.
         assertThat(await(RaftEvent.RoleChanged.class).role()).isEqualTo(Role.FOLLOWER);
     }
 
     @Test
-    void aTransferThatCannotBeIsRefusedAtOnce() {
+    void transferToANonVoterIsRejectedImmediately() {
         lead();
         TestProbe<TransferOutcome> asker = KIT.createTestProbe();
         member.tell(new RaftCommand.TransferLeadership(new NodeId(9), asker.getRef()));
@@ -459,7 +462,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aMemberThatIsDeletedWhileItsLogOpensDoesNotStart() {
+    void memberDeletedWhileOpeningItsLogDoesNotStart() {
         awaitStart();
         KIT.stop(member, ReplicaGroup.PATIENCE);
         member = start();
@@ -495,7 +498,7 @@ class RaftActorTest {
     }
 
     @Test
-    void whatIsCutIsNotReadAnyMoreAlthoughTheDiskHasItYet() {
+    void truncatedEntriesAreNotReadableWhileStillOnDisk() {
         TestDisk hanging = new TestDisk();
         startOn(hanging);
         ReplicaLog log = await(RaftEvent.Started.class).log();
@@ -509,7 +512,7 @@ class RaftActorTest {
             assertThat(log.read(1, 3, 1 << 20).toCompletableFuture().join()).doesNotContain(entry(2, 1), entry(3, 1));
             assertThat(log.read(2, 3, 1 << 20).toCompletableFuture().join()).containsExactly(entry(2, 2));
             assertThat(log.read(3, 3, 1 << 20).toCompletableFuture().join()).isEmpty();
-            peer.expectNoMessage(Duration.ZERO); // nothing of the new term is on disk
+            peer.expectNoMessage(Duration.ZERO); // no entry of the new term is on disk yet
         } finally {
             hanging.goOn();
         }
@@ -517,7 +520,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aReportThatEntriesAreOnDiskIsIgnoredWhenTheyWereCutSince() {
+    void durabilityReportForTruncatedEntriesIsIgnored() {
         TestDisk hanging = new TestDisk();
         startOn(hanging);
         awaitStart();
@@ -538,7 +541,7 @@ class RaftActorTest {
     }
 
     @Test
-    void aMemberStartsWithTheLastTermAndVoteOfEveryPrefixOfItsJournal() {
+    void recoversTheLastTermAndVoteFromEveryJournalPrefix() {
         awaitStart();
         askForVote(SECOND, 5);
         answer();
@@ -559,7 +562,7 @@ class RaftActorTest {
         }
     }
 
-    /** The members that are known by their ActorRefs only. */
+    /** A router that drops everything, so that members are reachable only by ActorRef. */
     private static final class Nobody implements PeerRouter {
         @Override
         public boolean tell(ReplicaId to, ReplicaMessage message) {

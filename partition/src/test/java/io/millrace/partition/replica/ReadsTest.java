@@ -24,7 +24,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Reads of replicas that do not lead, linearizable ones, and those that begin with a time. */
+/** Tests follower reads, linearizable reads and timestamp lookups. */
 class ReadsTest {
     private static final ReadMode COMMITTED = new ReadMode(true, false);
     private static final ReadMode LINEARIZABLE = new ReadMode(true, true);
@@ -56,7 +56,10 @@ class ReadsTest {
         return group(PartitionSettings.DEFAULT, brokers);
     }
 
-    /** One that knows its leader: until then it refuses what waits there, and a majority elects without it. */
+    /**
+     * Returns a follower once it knows the leader. The leader can be elected without it, and until it learns of that it
+     * rejects waiting reads.
+     */
     private static int aFollowerOf(LeaderObserved leader, ReplicaGroup group) {
         int leading = leader.replica().brokerId();
         int follower = leading % 3 + 1;
@@ -83,7 +86,7 @@ class ReadsTest {
     }
 
     @Test
-    void aFollowerServesWhatItKnowsToBeCommittedAndOnlyToWhoAllowsIt() {
+    void followerServesCommittedRecordsOnlyWhenTheRequestAllowsIt() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             group.produce(ref(leader), "a", "b");
@@ -96,7 +99,7 @@ class ReadsTest {
     }
 
     @Test
-    void whoWaitsForMuchIsAnsweredWithTheCommitThatMakesItEnough() {
+    void delayedFetchCompletesOnTheCommitThatReachesMinBytes() {
         try (ReplicaGroup group = group(1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             group.produce(leader, "a");
@@ -116,7 +119,7 @@ class ReadsTest {
     }
 
     @Test
-    void aLongPollAtAFollowerIsWokenWhenItHearsOfTheCommit() {
+    void longPollOnAFollowerCompletesWhenItLearnsOfTheCommit() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             group.produce(ref(leader), "a");
@@ -130,9 +133,9 @@ class ReadsTest {
         }
     }
 
-    /** Without it, a follower that has just started would send readers back to the beginning. */
+    /** Otherwise a follower that has just started would make consumers reset their offsets. */
     @Test
-    void whatAFollowerDoesNotHaveItLeavesToTheLeader() {
+    void followerRedirectsUnknownOffsetsToTheLeader() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             group.produce(ref(leader), "a");
@@ -144,9 +147,9 @@ class ReadsTest {
         }
     }
 
-    /** Its word would send readers back to the beginning, or past all that the next one has acknowledged. */
+    /** That error would make consumers reset to the beginning, or skip records that the new leader has acknowledged. */
     @Test
-    void aLeaderThatIsCutOffDoesNotSayThatWhatTheNextOneHasDoesNotExist() {
+    void isolatedLeaderDoesNotReportOffsetOutOfRange() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved old = group.awaitLeader(0);
             group.produce(ref(old), "a");
@@ -157,9 +160,9 @@ class ReadsTest {
         }
     }
 
-    /** What it said would send those who want only new records back to the beginning. */
+    /** Its end offset would send consumers that want only new records back to the beginning. */
     @Test
-    void aFollowerThatHasJustStartedDoesNotSayWhereTheLogEnds() {
+    void newlyStartedFollowerDoesNotReportAnEndOffset() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             group.produce(ref(leader), "a");
@@ -179,7 +182,7 @@ class ReadsTest {
     }
 
     @Test
-    void aLinearizableReadSeesWhatWasAcknowledgedBeforeIt() {
+    void linearizableReadSeesAllAcknowledgedWrites() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             ActorRef<ReplicaMessage> follower = group.replica(aFollowerOf(leader, group));
@@ -199,7 +202,7 @@ class ReadsTest {
     }
 
     @Test
-    void aFollowerThatIsCutOffServesWhatItHasButNothingLinearizable() {
+    void isolatedFollowerServesStaleReadsButNotLinearizableOnes() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             group.produce(ref(leader), "a");
@@ -213,7 +216,7 @@ class ReadsTest {
     }
 
     @Test
-    void anAbandonedFetchTakesNoRoomAmongThoseThatWait() {
+    void cancelledFetchFreesItsSlot() {
         PartitionSettings one = new PartitionSettings(
                 1 << 20, 1 << 20, 4, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 0);
         try (ReplicaGroup group = group(one, 1)) {
@@ -232,7 +235,7 @@ class ReadsTest {
     }
 
     @Test
-    void theFirstRecordSinceATimeIsFoundWithinACompressedBatch() {
+    void timestampLookupFindsRecordsInsideCompressedBatches() {
         try (ReplicaGroup group = group(1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             produce(leader, Compression.NONE, 100, 300, 200);

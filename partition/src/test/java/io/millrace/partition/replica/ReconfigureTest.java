@@ -18,7 +18,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The settings of a topic change while its partitions are in use. */
+/** Tests changing a topic's settings while its partitions are in use. */
 class ReconfigureTest {
     private static final ActorTestKit KIT = ActorTestKit.create("reconfigured", ReplicaGroup.CONFIG);
     private static final Optional<DedupBounds> NO_DEDUP = Optional.empty();
@@ -56,13 +56,13 @@ class ReconfigureTest {
         return group.awaitLeader(before.term());
     }
 
-    /** Its answer says that what was told before has arrived. */
+    /** Waits until the replica has processed all earlier messages. */
     private void awaitTold() {
         group.status(1);
     }
 
     @Test
-    void aSafeFlushPolicyCountsForWhatIsThereAlready() {
+    void switchingToCommitPolicyFlushesEarlierRecords() {
         LeaderObserved first = group.awaitLeader(0);
         assertThat(group.produce(ref(first), "before")).isInstanceOf(Produced.class);
         group.reconfigure(FlushPolicy.COMMIT, Retention.FOREVER, NO_DEDUP);
@@ -73,7 +73,7 @@ class ReconfigureTest {
     }
 
     @Test
-    void aFastFlushPolicyWaitsForTheDiskNoMore() {
+    void switchingToOsPolicyStopsWaitingForFsync() {
         LeaderObserved first = group.awaitLeader(0);
         group.reconfigure(FlushPolicy.COMMIT, Retention.FOREVER, NO_DEDUP);
         awaitTold();
@@ -91,7 +91,7 @@ class ReconfigureTest {
     }
 
     @Test
-    void retentionBeginsAndEnds() {
+    void retentionCanBeEnabledAndDisabled() {
         ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
         for (int i = 0; i < 10; i++) {
             group.produce(leader, "x".repeat(2_000));
@@ -107,16 +107,16 @@ class ReconfigureTest {
             group.produce(leader, "x".repeat(2_000));
         }
         publishRound();
-        // The round went through the same mailbox before this.
+        // The retention check was in the same mailbox ahead of this request.
         assertThat(group.status(1).logStartOffset()).isEqualTo(start);
 
         group.reconfigure(FlushPolicy.OS, little, NO_DEDUP);
         awaitTrimmedAt(start);
     }
 
-    /** Its broker knew old ones only when the leader's first message came. */
+    /** The broker may have had stale settings when the leader's first message started the replica. */
     @Test
-    void whoIsOpenedAgainTakesTheSettingsOfToday() {
+    void openMessageReloadsTheSettings() {
         ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
         for (int i = 0; i < 10; i++) {
             group.produce(leader, "x".repeat(2_000));
@@ -139,12 +139,12 @@ class ReconfigureTest {
     }
 
     @Test
-    void recordsAreComparedByContentFromThenOn() {
+    void deduplicationAppliesOnlyToRecordsWrittenAfterEnabling() {
         LeaderObserved first = group.awaitLeader(0);
         assertThat(group.produceAs(ref(first), 7, 0, 0, "a")).isInstanceOf(Produced.class);
         group.reconfigure(FlushPolicy.OS, Retention.FOREVER, Optional.of(new DedupBounds(60_000, 10_000)));
         LeaderObserved second = group.awaitLeader(first.term());
-        // Nobody has noted the content of what was written before.
+        // Earlier records have no content hashes.
         assertThat(((Produced) group.produce(ref(second), "a", "b")).baseOffset())
                 .isEqualTo(1);
         Produced again = (Produced) group.produce(ref(second), "b");

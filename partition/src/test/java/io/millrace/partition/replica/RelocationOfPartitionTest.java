@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Replicas that move to other brokers (decision 018). */
+/** Tests reassigning replicas to other brokers (decision 018). */
 class RelocationOfPartitionTest {
     private static ActorTestKit kit;
     private static long lastTopicId;
@@ -40,7 +40,7 @@ class RelocationOfPartitionTest {
     private ReplicaGroup group(Integer... brokers) {
         return new ReplicaGroup(
                 kit,
-                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.AMPLE),
+                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
                 ReplicaGroup.PATIENT_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
@@ -55,7 +55,7 @@ class RelocationOfPartitionTest {
         return leader.leaderRef().orElseThrow();
     }
 
-    /** Of what is held back, and how much is sent. */
+    /** Counts the catch-up bytes and the throttle delay. */
     private static final class Counted implements ReplicaMetrics {
         final AtomicLong bytes = new AtomicLong();
         final AtomicLong waitedMillis = new AtomicLong();
@@ -72,7 +72,7 @@ class RelocationOfPartitionTest {
     }
 
     @Test
-    void whoCatchesUpIsHeldBackAndWhoVotesNever() {
+    void catchingUpMemberIsThrottledButVotersAreNot() {
         Counted counted = new Counted();
         long bytesPerSecond = 5 << 20;
         try (ReplicaGroup group = group(1, 2)) {
@@ -100,16 +100,16 @@ class RelocationOfPartitionTest {
             long least = (long) records * (1 << 18);
             assertThat(counted.bytes.get()).isGreaterThanOrEqualTo(least);
             assertThat(counted.waitedMillis.get()).isPositive();
-            // But the first message, which is sent at once, and what was saved.
+            // Exclude the first message, which is sent immediately, and the burst capacity.
             assertThat(tookMillis).isGreaterThan(1_000 * (least - (2 << 20)) / bytesPerSecond - 100);
             long afterwards = counted.bytes.get();
             assertThat(group.produce(ref(leader), large)).isInstanceOf(Produced.class);
-            assertThat(counted.bytes).as("it votes").hasValue(afterwards);
+            assertThat(counted.bytes).as("a voter is not throttled").hasValue(afterwards);
         }
     }
 
     @Test
-    void allReplicasMoveToOtherBrokersAndTheRecordsWithThem() {
+    void allReplicasCanBeReassignedWithTheirRecords() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved first = group.awaitLeader(0);
             group.produce(ref(first), "a", "b", "c");
@@ -121,7 +121,7 @@ class RelocationOfPartitionTest {
 
             PartitionControl.Reassigned done = awaitRelocated();
             LeaderObserved last = group.awaitLeader(first.term());
-            while (!last.replica().equals(done.replica())) { // one that had to go as well
+            while (!last.replica().equals(done.replica())) { // an interim leader that was also removed
                 last = group.awaitLeader(last.term());
             }
             assertThat(done.index()).isEqualTo(7);
@@ -132,7 +132,7 @@ class RelocationOfPartitionTest {
             assertThat(group.readAll(ref(last))).containsExactly("a", "b", "c");
             assertThat(((Produced) group.produce(ref(last), "d")).baseOffset()).isEqualTo(3);
 
-            // They know who they are without anybody who founded the group.
+            // The new members recover the membership without any bootstrap member.
             for (int broker = 4; broker <= 6; broker++) {
                 group.stop(broker);
             }
@@ -146,7 +146,7 @@ class RelocationOfPartitionTest {
     }
 
     @Test
-    void aReplicaComesBackToABrokerThatHadDeletedIt() {
+    void replicaCanBeReassignedBackToABrokerThatDeletedIt() {
         try (ReplicaGroup group = group(1, 2, 3)) {
             group.produce(ref(group.awaitLeader(0)), "a");
             group.relocate(7, Set.of(1, 2), relocated.getRef());
@@ -164,7 +164,7 @@ class RelocationOfPartitionTest {
     }
 
     @Test
-    void whoIsToldAgainOfWhatIsDoneSaysSoAgainAndNotOfWhatIsOld() {
+    void completedReassignmentIsConfirmedAgainButAStaleOneIsIgnored() {
         try (ReplicaGroup group = group(7)) {
             LeaderObserved leader = group.awaitLeader(0);
             group.relocate(4, Set.of(7), relocated.getRef());

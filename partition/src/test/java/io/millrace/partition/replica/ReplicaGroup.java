@@ -33,7 +33,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
 
-/** The replicas of one partition in one actor system: real actors and files, and a network that can be cut. */
+/**
+ * A test fixture that runs the replicas of one partition in one actor system, with real actors and files and a network
+ * that can be partitioned.
+ */
 final class ReplicaGroup implements AutoCloseable {
     static final Config CONFIG = ConfigFactory.parseString(
                     "akka.actor.provider = local\nakka.loglevel = INFO\nakka.stdout-loglevel = OFF")
@@ -41,7 +44,7 @@ final class ReplicaGroup implements AutoCloseable {
             .withFallback(PersistenceTestKitSnapshotPlugin.config())
             .withFallback(ConfigFactory.load());
 
-    /** A leader stays, on however busy a machine. */
+    /** Timeouts long enough to keep the leader stable on a busy machine. */
     static final RaftSettings PATIENT_RAFT = new RaftSettings(50, 1_500, 3_000, 5, 1 << 20, 8 << 20, 64);
 
     static final Duration PATIENCE = Duration.ofSeconds(20);
@@ -52,26 +55,26 @@ final class ReplicaGroup implements AutoCloseable {
     private final OpenLogs openLogs = new OpenLogs();
     private final LedPartitions led = new LedPartitions();
     private final long topicId;
-    /** Asked by each replica for what can be changed while it runs. */
+    /** Read by each replica for the settings that can change at runtime. */
     volatile PartitionSettings settings;
 
     private final LogSettings logSettings;
-    // Replicas read these on threads of their own.
+    // Replicas read these fields from their own threads.
     private volatile FlushPolicy flush;
     private volatile Retention retention;
-    /** How many hold it besides those that it was made on. */
+    /** The number of replicas in addition to the bootstrap brokers. */
     volatile int joined;
 
     private volatile int minInSync = 1;
     private volatile Optional<DedupBounds> dedup;
-    /** What leaders take for the time of day. */
+    /** The wall clock that leaders see. */
     final AtomicLong wallClockMillis = new AtomicLong(1_000_000);
 
     private final List<Integer> brokers;
     private final Map<Integer, ActorRef<ReplicaMessage>> running = new ConcurrentHashMap<>();
     private final Set<Integer> cutOff = ConcurrentHashMap.newKeySet();
     private final TestProbe<LeaderObserved> observer;
-    /** Of all brokers; for replicas that are started from now on. */
+    /** Shared by all brokers. A change affects only replicas started afterwards. */
     MoveThrottle throttle = new MoveThrottle(() -> MoveThrottle.UNLIMITED);
 
     ReplicaMetrics metrics = ReplicaMetrics.NONE;
@@ -80,14 +83,14 @@ final class ReplicaGroup implements AutoCloseable {
     ReplicaGroup(ActorTestKit kit, Path directory, long topicId, PartitionSettings settings, Integer... brokers) {
         this(
                 kit,
-                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.AMPLE),
+                broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
                 PATIENT_RAFT,
                 topicId,
                 settings,
                 brokers);
     }
 
-    /** @param disks by broker; the same one when it starts again */
+    /** @param disks returns each broker's disk, which must be the same after a restart */
     ReplicaGroup(
             ActorTestKit kit,
             IntFunction<Disk> disks,
@@ -121,7 +124,7 @@ final class ReplicaGroup implements AutoCloseable {
         this(kit, disks, raft, topicId, settings, logSettings, retention, Optional.empty(), brokers);
     }
 
-    /** @param dedup for partitions that compare records by content */
+    /** @param dedup the content deduplication limits, or empty to disable it */
     ReplicaGroup(
             ActorTestKit kit,
             IntFunction<Disk> disks,
@@ -143,7 +146,7 @@ final class ReplicaGroup implements AutoCloseable {
         this.settings = settings;
         this.brokers = List.of(brokers);
         this.observer = kit.createTestProbe();
-        // The first stands for election at once: the others are to be there.
+        // Start the first broker last, because it campaigns immediately and needs the others.
         for (int i = brokers.length - 1; i >= 0; i--) {
             start(brokers[i]);
         }
@@ -153,7 +156,7 @@ final class ReplicaGroup implements AutoCloseable {
         return new ReplicaId("orders", topicId, 0, broker);
     }
 
-    /** Gives the topic other settings, and tells all replicas that run. */
+    /** Changes the topic's settings and notifies all running replicas. */
     void reconfigure(FlushPolicy newFlush, Retention newRetention, Optional<DedupBounds> newDedup) {
         flush = newFlush;
         retention = newRetention;
@@ -161,7 +164,7 @@ final class ReplicaGroup implements AutoCloseable {
         running.values().forEach(replica -> replica.tell(PartitionControl.Reconfigure.INSTANCE));
     }
 
-    /** The settings change while nobody is told, and then the replicas are to be there. */
+    /** Changes the retention without a notification, then sends {@code Open} to all running replicas. */
     void changeAndOpen(Retention newRetention) {
         retention = newRetention;
         running.values().forEach(replica -> replica.tell(ReplicaMessage.Open.INSTANCE));
@@ -209,7 +212,7 @@ final class ReplicaGroup implements AutoCloseable {
                         observer.getRef())));
     }
 
-    /** These brokers are to hold the partition; all replicas that run hear of it. */
+    /** Sends a reassignment to all running replicas. */
     void relocate(long index, Set<Integer> target, ActorRef<PartitionControl.Reassigned> replyTo) {
         running.values().forEach(replica -> replica.tell(new PartitionControl.Reassign(index, target, replyTo)));
     }
@@ -219,7 +222,7 @@ final class ReplicaGroup implements AutoCloseable {
         kit.stop(stopped, PATIENCE);
     }
 
-    /** From now on this broker neither hears nor is heard. */
+    /** Isolates a broker from all others in both directions. */
     void cutOff(int broker) {
         cutOff.add(broker);
     }
@@ -228,12 +231,12 @@ final class ReplicaGroup implements AutoCloseable {
         cutOff.remove(broker);
     }
 
-    /** Of all brokers. */
+    /** Returns the open logs of all brokers. */
     OpenLogs openLogs() {
         return openLogs;
     }
 
-    /** By all brokers. */
+    /** Returns the partitions led by any broker. */
     LedPartitions led() {
         return led;
     }
@@ -242,7 +245,7 @@ final class ReplicaGroup implements AutoCloseable {
         return Objects.requireNonNull(running.get(broker));
     }
 
-    /** The member of its Raft group, of the first replica that the supervisor has started. */
+    /** Returns the Raft actor of the first replica instance that the supervisor started. */
     ActorRef<RaftCommand> raft(int broker) {
         String path = replica(broker)
                 .path()
@@ -262,7 +265,7 @@ final class ReplicaGroup implements AutoCloseable {
         return observer;
     }
 
-    /** The leader that says it is ready, as soon as there is one in a term after {@code afterTerm}. */
+    /** Waits for a ready leader in a term after {@code afterTerm}. */
     LeaderObserved awaitLeader(long afterTerm) {
         List<LeaderObserved> found = new ArrayList<>();
         observer.fishForMessage(PATIENCE, seen -> {
@@ -287,7 +290,7 @@ final class ReplicaGroup implements AutoCloseable {
         return probe.receiveMessage(PATIENCE);
     }
 
-    /** Writes, or repeats, the batch of an idempotent producer. */
+    /** Sends or retries a batch of an idempotent producer. */
     PartitionReply produceAs(
             ActorRef<? super PartitionCommand> to, long producerId, int epoch, int baseSequence, String... values) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
@@ -308,12 +311,12 @@ final class ReplicaGroup implements AutoCloseable {
         return ((PartitionReply.Status) probe.receiveMessage(PATIENCE)).status();
     }
 
-    /** All records from an offset to the end, read in as many fetches as it takes. */
+    /** Reads all records, using as many fetches as needed. */
     List<String> readAll(ActorRef<? super PartitionCommand> from) {
         return readAll(from, 0);
     }
 
-    /** The same from a later offset on. */
+    /** Reads all records from the given offset on. */
     List<String> readAll(ActorRef<? super PartitionCommand> from, long firstOffset) {
         List<String> values = new ArrayList<>();
         while (true) {
@@ -343,7 +346,7 @@ final class ReplicaGroup implements AutoCloseable {
         return built(builder(values));
     }
 
-    /** The batch of an idempotent producer. */
+    /** Builds a batch of an idempotent producer. */
     static Payload batchOf(long producerId, int epoch, int baseSequence, String... values) {
         return built(builder(values).producer(producerId, (short) epoch, baseSequence));
     }
@@ -366,7 +369,7 @@ final class ReplicaGroup implements AutoCloseable {
         List.copyOf(running.keySet()).forEach(this::stop);
     }
 
-    /** As one broker sees it. */
+    /** One broker's view of the network. */
     private final class Network implements PeerRouter {
         private final int from;
 

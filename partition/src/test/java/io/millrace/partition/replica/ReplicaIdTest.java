@@ -13,7 +13,7 @@ import net.jqwik.api.constraints.StringLength;
 
 class ReplicaIdTest {
     @Property
-    void anEntityIdNamesOneReplica(
+    void entityIdRoundTrips(
             @ForAll @CharRange(from = 'a', to = 'e') @Chars({'-', '.', '_', '0'}) @StringLength(min = 1, max = 8)
                     String topic,
             @ForAll @LongRange(min = 0) long topicId,

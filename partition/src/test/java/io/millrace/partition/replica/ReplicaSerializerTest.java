@@ -109,7 +109,7 @@ class ReplicaSerializerTest {
                 new PartitionCommand.TransferLeadership(4, OptionalInt.empty(), replies.getRef()),
                 new PartitionCommand.TransferLeadership(4, OptionalInt.of(2), replies.getRef()),
                 new PartitionReply.HandedOver(4, 2),
-                new PartitionReply.NotHandedOver(4, TransferFailure.NOBODY),
+                new PartitionReply.NotHandedOver(4, TransferFailure.NO_ELIGIBLE_REPLICA),
                 new PartitionCommand.Coordinate(5, payload, 6, replies.getRef()),
                 new PartitionReply.Coordinated(5, payload),
                 new PartitionReply.Produced(1, 2, 3, false),
@@ -138,7 +138,7 @@ class ReplicaSerializerTest {
     }
 
     @Test
-    void everyMessageComesBackAsItWas() throws NotSerializableException {
+    void everyMessageRoundTrips() throws NotSerializableException {
         var serialization = SerializationExtension.get(Adapter.toClassic(kit.system()));
         for (Object message : messages()) {
             Serializer serializer = serialization.serializerFor(message.getClass());
@@ -151,13 +151,13 @@ class ReplicaSerializerTest {
         }
     }
 
-    /** Artery's buffers are little-endian; a message wrapped in another goes through plain arrays. */
+    /** Artery's buffers are little-endian, while a wrapped message is serialized to a plain array. */
     @Test
-    void theOrderOfTheBufferDoesNotMatter() throws NotSerializableException {
+    void encodingIsIndependentOfBufferByteOrder() throws NotSerializableException {
         ReplicaSerializer serializer = new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(kit.system()));
         for (Object message : messages()) {
             if (message instanceof PartitionReply.Status) {
-                continue; // Jackson's
+                continue; // serialized by Jackson
             }
             ByteBuffer buffer = ByteBuffer.allocate(200_000).order(ByteOrder.LITTLE_ENDIAN);
             serializer.toBinary(message, buffer);
@@ -183,7 +183,7 @@ class ReplicaSerializerTest {
     }
 
     @Test
-    void noKindOfMessageWasForgotten() {
+    void everyMessageTypeIsCovered() {
         Set<Class<?>> tested = new HashSet<>();
         messages().forEach(message -> tested.add(message.getClass()));
         raftMessages().forEach(message -> tested.add(message.getClass()));
@@ -196,7 +196,7 @@ class ReplicaSerializerTest {
     }
 
     @Test
-    void cutOffMessagesAreRefusedAndNothingElseIsThrown() {
+    void truncatedMessagesFailWithNotSerializableException() {
         ReplicaSerializer serializer = new ReplicaSerializer((ExtendedActorSystem) Adapter.toClassic(kit.system()));
         for (Object message : messages()) {
             if (message instanceof PartitionReply.Status || message instanceof ReplicaMessage.Open) {

@@ -13,11 +13,11 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** A replica that begins anew loses no question on the way. */
+/** Tests that no request is lost while a replica restarts. */
 class ReplicaSupervisorTest {
     private static final ActorTestKit KIT = ActorTestKit.create("supervised", ReplicaGroup.CONFIG);
 
-    /** Of all lives that the replica has had. */
+    /** The number of replica instances started so far. */
     private final AtomicInteger lives = new AtomicInteger();
 
     private final TestProbe<Integer> answers = KIT.createTestProbe();
@@ -63,7 +63,7 @@ class ReplicaSupervisorTest {
     }
 
     @Test
-    void whatIsAskedWhileOneTakesThePlaceOfAnotherIsAnswered() {
+    void requestsDuringARestartGetAResponse() {
         List<Integer> answered = new ArrayList<>();
         for (int i = 0; i < 10; i++) {
             replica.tell(Ask.INSTANCE);
@@ -81,7 +81,7 @@ class ReplicaSupervisorTest {
     }
 
     @Test
-    void whoIsDeletedDoesNotBeginAnew() {
+    void deletedReplicaIsNotRestarted() {
         replica.tell(LetGo.INSTANCE);
         replica.tell(ReplicaMessage.Delete.INSTANCE);
         answers.expectTerminated(replica);

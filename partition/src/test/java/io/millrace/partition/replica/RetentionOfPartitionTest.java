@@ -22,7 +22,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A partition that forgets. The records' time is one second after the beginning of time; the test says what time it is now. */
+/**
+ * Tests retention on a replicated partition. Records are stamped one second after the epoch, and each test supplies the
+ * current time.
+ */
 class RetentionOfPartitionTest {
     private static final ActorTestKit KIT = ActorTestKit.create("retention", ReplicaGroup.CONFIG);
     private static final List<Integer> BROKERS = List.of(1, 2, 3);
@@ -54,7 +57,7 @@ class RetentionOfPartitionTest {
                 KIT,
                 broker -> Disk.in(
                         directory.resolve("broker-" + broker),
-                        () -> full.contains(broker) ? DiskSpace.EXHAUSTED : DiskSpace.AMPLE),
+                        () -> full.contains(broker) ? DiskSpace.EXHAUSTED : DiskSpace.NORMAL),
                 ReplicaGroup.PATIENT_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
@@ -84,7 +87,7 @@ class RetentionOfPartitionTest {
     }
 
     @Test
-    void oldRecordsGoOnEveryReplicaEvenTheLastOnes() {
+    void expiredRecordsAreDeletedOnEveryReplicaIncludingTheActiveSegment() {
         try (ReplicaGroup group = group(new Retention(KEPT_MILLIS, Retention.UNLIMITED))) {
             LeaderObserved leader = leaderWithRecords(group);
             int leading = leader.replica().brokerId();
@@ -105,14 +108,17 @@ class RetentionOfPartitionTest {
             BROKERS.forEach(group::start);
             LeaderObserved second = group.awaitLeader(leader.term());
             Produced next = (Produced) group.produce(second.leaderRef().orElseThrow(), "more");
-            assertThat(next.baseOffset()).as("no offset is used again").isEqualTo(RECORDS);
+            assertThat(next.baseOffset()).as("offsets are never reused").isEqualTo(RECORDS);
             assertThat(group.readAll(second.leaderRef().orElseThrow(), RECORDS)).containsExactly("more");
         }
     }
 
-    /** It hears of no decision: else two full disks of three would stay full for ever. */
+    /**
+     * Such a replica cannot append the leader's decision. Without this, two full disks out of three would stay full
+     * forever.
+     */
     @Test
-    void aReplicaWithoutRoomLetsGoByItself() {
+    void replicaWithAFullDiskAppliesRetentionLocally() {
         try (ReplicaGroup group = group(new Retention(KEPT_MILLIS, Retention.UNLIMITED))) {
             int leading = leaderWithRecords(group).replica().brokerId();
             List<Integer> followers =
@@ -131,9 +137,11 @@ class RetentionOfPartitionTest {
         }
     }
 
-    /** Else an idle partition keeps for ever what its broker was about to let go when it was stopped. */
+    /**
+     * Otherwise an idle partition would keep forever the records that its broker was about to delete when it stopped.
+     */
     @Test
-    void aDecisionThatARestartInterruptedIsCarriedOutAfterIt() throws IOException {
+    void prefixTruncationInterruptedByARestartIsResumed() throws IOException {
         int broker = 1;
         try (ReplicaGroup group = group(Retention.FOREVER, broker)) {
             LeaderObserved leader = leaderWithRecords(group);
@@ -154,7 +162,7 @@ class RetentionOfPartitionTest {
     }
 
     @Test
-    void youngRecordsStayAndOnlyTheLeaderDecides() {
+    void unexpiredRecordsAreKeptAndOnlyTheLeaderDecides() {
         try (ReplicaGroup group = group(new Retention(KEPT_MILLIS, Retention.UNLIMITED))) {
             LeaderObserved leader = leaderWithRecords(group);
             int leading = leader.replica().brokerId();
@@ -163,14 +171,14 @@ class RetentionOfPartitionTest {
             applyRetention(group, leading % 3 + 1, TIMESTAMP + KEPT_MILLIS + 1);
             assertThat(group.status(leading % 3 + 1).lastIndex()).isLessThanOrEqualTo(last);
             assertThat(group.status(leading).lastIndex())
-                    .as("nothing was decided")
+                    .as("no truncation entry was appended")
                     .isEqualTo(last);
             assertThat(group.readAll(leader.leaderRef().orElseThrow())).hasSize(RECORDS);
         }
     }
 
     @Test
-    void whatIsNeededNoLongerGoesWhenItIsSaidInTheTermOfTheLeader() {
+    void deleteRecordsTakesEffectOnlyInTheLeadersTerm() {
         try (ReplicaGroup group = group(Retention.FOREVER)) {
             LeaderObserved leader = leaderWithRecords(group);
             int leading = leader.replica().brokerId();
@@ -187,7 +195,7 @@ class RetentionOfPartitionTest {
     }
 
     @Test
-    void whatIsTooMuchGoesOnEveryReplica() {
+    void sizeLimitIsEnforcedOnEveryReplica() {
         try (ReplicaGroup group = group(new Retention(Retention.UNLIMITED, 3 * SEGMENT_BYTES))) {
             LeaderObserved leader = leaderWithRecords(group);
             int leading = leader.replica().brokerId();

@@ -69,22 +69,22 @@ class ScrubberTest {
     }
 
     @Test
-    void aFileThatNobodyElseReadsIsNotLeftOpen() throws IOException {
+    void scrubbedFilesAreClosedAfterwards() throws IOException {
         SimulatedStorage whole = open("first", ENTRIES);
         flip(open("second", ENTRIES), 1, 30_000);
         scrub(1L << 30, Duration.ofMillis(1));
         found.receiveMessage(ReplicaGroup.PATIENCE);
         found.awaitAssert(
                 ReplicaGroup.PATIENCE,
-                () -> { // between two rounds, at the latest
+                () -> { // at the latest between two passes
                     assertThat(whole.openFiles()).isEqualTo(1);
                     return null;
                 });
     }
 
-    /** Else a second without file descriptors would have each log of a broker set aside and copied again. */
+    /** Otherwise a brief shortage of file descriptors would quarantine and rebuild every log of a broker. */
     @Test
-    void aFileThatCannotBeOpenedNowIsNotDamaged() throws IOException {
+    void transientOpenFailureIsNotReportedAsCorruption() throws IOException {
         SimulatedStorage storage = open("first", ENTRIES);
         all.get(0).closeReadFiles();
         storage.tooManyOpenFiles(true);
@@ -97,7 +97,7 @@ class ScrubberTest {
     }
 
     @Test
-    void everyLogIsReadToItsEndRoundAfterRound() throws IOException {
+    void everyLogIsReadToItsEndInEveryPass() throws IOException {
         open("empty", 0);
         SimulatedStorage early = open("first", ENTRIES);
         SimulatedStorage late = open("second", ENTRIES);
@@ -118,7 +118,7 @@ class ScrubberTest {
     }
 
     @Test
-    void aLogThatIsClosedIsPassedOver() throws IOException {
+    void closedLogIsSkipped() throws IOException {
         open("first", 1);
         SimulatedStorage damaged = open("second", ENTRIES);
         flip(damaged, 1, 30_000);
@@ -128,11 +128,11 @@ class ScrubberTest {
     }
 
     @Test
-    void noMoreIsReadThanTheRateAllows() throws IOException {
+    void readRateIsLimited() throws IOException {
         flip(open("first", 1), 1, 64 + 41 + 100);
         open("second", ENTRIES);
         flip(open("third", 1), 1, 64 + 41 + 100);
-        scrub(1_000, Duration.ofMillis(1)); // the first piece of the second log is some minutes' worth
+        scrub(1_000, Duration.ofMillis(1)); // at this rate, the first chunk of the second log takes several minutes
         assertThat(found.receiveMessage(ReplicaGroup.PATIENCE)).contains("first");
         found.expectNoMessage(Duration.ofSeconds(5));
     }

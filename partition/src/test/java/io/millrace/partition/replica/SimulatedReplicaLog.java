@@ -15,12 +15,12 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
-/** The way of the simulator, which lives in another package, to the very code that replicas read their logs with. */
+/** Exposes the production {@link CachedLog} to the simulator, which is in another package. */
 public final class SimulatedReplicaLog implements ReplicaLog {
     private final CachedLog log;
     private final Executor blocking;
 
-    /** @param blocking runs what reads files, one after the other, at a moment of its choice */
+    /** @param blocking runs file reads one at a time, at moments that it chooses */
     public SimulatedReplicaLog(
             SegmentedLog log, OffsetReader offsets, int cacheBytesMax, long behindBytes, Executor blocking) {
         this.blocking = blocking;
@@ -57,7 +57,7 @@ public final class SimulatedReplicaLog implements ReplicaLog {
         log.forced(index);
     }
 
-    /** What a fetch is answered with. */
+    /** Returns the slice that a fetch would get. */
     public static LogSlice slice(List<Entry> entries, long offset, int maxBytes) {
         return LogSlice.from(entries, offset, maxBytes);
     }

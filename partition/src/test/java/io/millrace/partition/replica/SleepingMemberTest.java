@@ -35,7 +35,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A member of an idle group costs nothing. The test plays the two others; time goes on only as it says. */
+/** Tests that a quiesced member does no work. The test acts as the other two members and controls the clock. */
 class SleepingMemberTest {
     private static final NodeId SELF = new NodeId(1);
     private static final NodeId SECOND = new NodeId(2);
@@ -58,7 +58,7 @@ class SleepingMemberTest {
 
     SleepingMemberTest(@TempDir Path directory) {
         ReplicaContext context = new ReplicaContext(
-                Disk.in(directory, () -> DiskSpace.AMPLE),
+                Disk.in(directory, () -> DiskSpace.NORMAL),
                 new OpenLogs(),
                 new LedPartitions(),
                 RaftSettings.DEFAULT.withQuiesceAfterMillis(200).withPatienceMillis(60_000),
@@ -99,21 +99,21 @@ class SleepingMemberTest {
     }
 
     @Test
-    void aSleepingLeaderSendsNothingAndHoldsNoTimer() {
+    void quiescedLeaderSendsNothingAndHasNoTimer() {
         leadUntilAsleep();
-        pass(AN_HOUR); // one timer of its time awake may have been left, and finds nothing to do
+        pass(AN_HOUR); // a leftover timer from before quiescing may still fire, with no effect
         int looks = looksAtTheClock.get();
         for (int i = 0; i < 3; i++) {
             pass(AN_HOUR);
         }
         assertThat(looksAtTheClock.get())
-                .as("whoever wakes for a timer looks at the clock first")
+                .as("no timer fired, since a timer always reads the clock")
                 .isEqualTo(looks);
         TIME.expectNoMessageFor(AN_HOUR, others);
     }
 
     @Test
-    void soDoesASleepingFollower() {
+    void quiescedFollowerSendsNothingAndHasNoTimer() {
         followUntilAsleep();
         pass(AN_HOUR);
         int looks = looksAtTheClock.get();
@@ -125,7 +125,7 @@ class SleepingMemberTest {
     }
 
     @Test
-    void aFollowerStandsForElectionSoonAfterItsLeadersBrokerIsLost() {
+    void followerCampaignsSoonAfterTheLeaderBecomesUnreachable() {
         followUntilAsleep();
         pass(AN_HOUR);
         watch.unreachable(SECOND.value());
@@ -136,7 +136,7 @@ class SleepingMemberTest {
     }
 
     @Test
-    void aLeaderSpeaksWhenItsFollowersBrokersAreLost() {
+    void leaderResumesHeartbeatsWhenItsFollowersBecomeUnreachable() {
         leadUntilAsleep();
         pass(AN_HOUR);
         watch.unreachable(SECOND.value());
@@ -146,7 +146,7 @@ class SleepingMemberTest {
     }
 
     @Test
-    void whoIsAwakeElectsSoonAfterTheConnectionOfItsLeadersProcessHasClosed() {
+    void activeFollowerCampaignsSoonAfterTheLeadersConnectionCloses() {
         deliver(new Message.AppendRequest(SECOND, SELF, 1, LogPosition.ZERO, List.of(), 0));
         await(Message.AppendAccepted.class);
         receiver.join().ended("another process");
@@ -159,12 +159,12 @@ class SleepingMemberTest {
     }
 
     @Test
-    void aLeaderThatEndsWakesTheOthers() {
+    void stoppingLeaderWakesItsFollowers() {
         leadUntilAsleep();
         KIT.stop(member, ReplicaGroup.PATIENCE);
         assertThat(await(Message.Resigned.class).to()).isEqualTo(SECOND);
         assertThat(await(Message.Resigned.class).to()).isEqualTo(THIRD);
-        watch.unreachable(SECOND.value()); // to an actor that is gone it would be a dead letter
+        watch.unreachable(SECOND.value()); // would be a dead letter if the stopped actor were still registered
     }
 
     private void leadUntilAsleep() {
@@ -190,7 +190,7 @@ class SleepingMemberTest {
         member.tell(new RaftCommand.Deliver(new PeerMessage("", others.getRef().narrow(), message)));
     }
 
-    /** In steps that end when the member has done all that was due. */
+    /** Advances the clock and waits until the member has handled all expired timers. */
     private void pass(Duration time) {
         nowMillis.addAndGet(time.toMillis());
         TIME.timePasses(time);

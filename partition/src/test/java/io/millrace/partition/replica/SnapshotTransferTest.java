@@ -34,12 +34,12 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Three members as actors, on files. */
+/** Tests snapshot transfer between three Raft actors with real files. */
 class SnapshotTransferTest {
     private static final ActorTestKit KIT = ActorTestKit.create(ReplicaGroup.CONFIG);
     private static final Membership VOTERS = Membership.ofVoters(Set.of(new NodeId(1), new NodeId(2), new NodeId(3)));
     private static final int ENTRIES = 100;
-    /** So that a snapshot takes several messages. */
+    /** A small message size, so that a snapshot needs several chunks. */
     private static final RaftSettings SMALL_PIECES = new RaftSettings(20, 100, 200, 5, 300, 8 << 20, 64);
 
     private final Map<Integer, ActorRef<RaftCommand>> members = new ConcurrentHashMap<>();
@@ -57,7 +57,7 @@ class SnapshotTransferTest {
     }
 
     @Test
-    void whoLostItsLogGetsWhatTheOthersHaveTrimmedAway() throws IOException {
+    void memberThatLostItsLogReceivesASnapshotOfTheTruncatedPrefix() throws IOException {
         Set.of(1, 2, 3).forEach(this::start);
         int leader = awaitLeader();
         int lost = leader == 3 ? 1 : 3;
@@ -94,7 +94,7 @@ class SnapshotTransferTest {
         TestProbe<RaftEvent> owner = KIT.createTestProbe();
         owners.put(member, owner);
         ReplicaContext context = new ReplicaContext(
-                Disk.in(directoryOf(member), () -> DiskSpace.AMPLE),
+                Disk.in(directoryOf(member), () -> DiskSpace.NORMAL),
                 new OpenLogs(),
                 new LedPartitions(),
                 SMALL_PIECES,
@@ -205,7 +205,7 @@ class SnapshotTransferTest {
         }
     }
 
-    /** Counts entries, in a state that is larger than it need be. */
+    /** A state machine that counts entries, with a padded snapshot. */
     private static final class Counter implements StateMachine {
         private static final int BYTES = 1_000;
         private long applied;

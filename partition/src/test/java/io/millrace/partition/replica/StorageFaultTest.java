@@ -22,14 +22,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.event.Level;
 
-/** A partition of three whose disks fail, fill up or hang, one at a time. */
+/** Tests a partition with three replicas whose disks fail, fill up or hang. */
 @Tag("slow")
 class StorageFaultTest {
     private static final ActorTestKit KIT = ActorTestKit.create("faults", ReplicaGroup.CONFIG);
-    /** Nobody stands for election only because this machine is busy. */
+    /** Short election timeouts, for the test that waits for a leadership transfer. */
     private static final RaftSettings IMPATIENT_RAFT = new RaftSettings(20, 100, 200, 5, 1 << 20, 8 << 20, 64);
 
-    /** Header, no-op, the next frame's header. */
+    /** A position inside the first record: after the segment header, the no-op frame and the next frame's header. */
     private static final int IN_FIRST_RECORD = 64 + 41 + 41 + 30;
 
     private static long lastTopicId;
@@ -99,20 +99,21 @@ class StorageFaultTest {
         assertThat(group.produce(ref(first), "a", "b")).isInstanceOf(Produced.class);
     }
 
-    /** Once, and not what actors of another test say at the same time. */
+    /** Expects exactly one matching log event from this test's actor system, ignoring concurrent tests. */
     private static LoggingTestKit ours(LoggingTestKit expected) {
         return expected.withOccurrences(1)
                 .withCustom(event -> KIT.system().name().equals(event.getMdc().get("sourceActorSystem")));
     }
 
     @Test
-    void aLeaderWhoseForceFailsStopsSaysSoOnceAndIsReplaced() {
+    void leaderWithAFailedFsyncStopsLogsOneErrorAndIsReplaced() {
         produceSome();
         ours(LoggingTestKit.empty().withLogLevel(Level.ERROR)).expect(KIT.system(), () -> {
             disk(leader).storage.failForceAfter(0);
             group.produce(
-                    ref(first), "c"); // whatever comes of it: the others may have committed it before the disk failed
-            awaitFailed(leader, "cannot force the log to disk: Input/output error");
+                    // any outcome is valid: the followers may have committed the record before the disk failed
+                    ref(first), "c");
+            awaitFailed(leader, "cannot fsync the log: Input/output error");
             return null;
         });
         LeaderObserved second = group.awaitLeader(first.term());
@@ -124,7 +125,7 @@ class StorageFaultTest {
     }
 
     @Test
-    void aReplicaThatCouldNotWriteTriesNothingMoreUntilItIsStartedAnew() {
+    void replicaDoesNoMoreIoAfterAFailedWriteUntilRestarted() {
         produceSome();
         awaitCaughtUp(follower);
         disk(follower).storage.failWriteAfter(0);
@@ -144,7 +145,7 @@ class StorageFaultTest {
     }
 
     @Test
-    void aReplicaThatRanOutOfSpaceHasKeptWhatItHadAndIsOpenedAgainWhenThereIsRoom() {
+    void followerThatRanOutOfSpaceReopensWhenSpaceIsFreed() {
         produceSome();
         awaitCaughtUp(follower);
         disk(follower).space(DiskSpace.LOW);
@@ -157,9 +158,9 @@ class StorageFaultTest {
         disk(follower).storage.limitTo(Long.MAX_VALUE);
         ours(LoggingTestKit.info("Reopening")).expect(KIT.system(), () -> {
             assertThat(group.status(follower).state())
-                    .as("until the reserve is there again")
+                    .as("until the reserve is restored")
                     .isEqualTo("FAILED");
-            disk(follower).space(DiskSpace.AMPLE);
+            disk(follower).space(DiskSpace.NORMAL);
             awaitCaughtUp(follower);
             return null;
         });
@@ -167,7 +168,7 @@ class StorageFaultTest {
     }
 
     @Test
-    void soIsALeaderAndAnotherLeadsMeanwhile() {
+    void leaderThatRanOutOfSpaceIsReplacedAndReopensWhenSpaceIsFreed() {
         produceSome();
         disk(leader).storage.limitTo(64 + 300);
         group.produce(ref(first), "x".repeat(50_000));
@@ -185,42 +186,42 @@ class StorageFaultTest {
     }
 
     @Test
-    void aLeaderWithoutRoomRefusesRecordsAndServesTheOnesItHasUntilThereIsRoomAgain() {
+    void leaderWithLowDiskSpaceRejectsWritesButServesReads() {
         produceSome();
         disk(leader).space(DiskSpace.LOW);
         assertThat(group.produce(ref(first), "c")).isInstanceOf(PartitionReply.DiskFull.class);
         assertThat(group.readAll(ref(first))).containsExactly("a", "b");
-        disk(leader).space(DiskSpace.AMPLE);
+        disk(leader).space(DiskSpace.NORMAL);
         assertThat(group.produce(ref(first), "c")).isInstanceOf(Produced.class);
         assertThat(group.readAll(ref(first))).containsExactly("a", "b", "c");
     }
 
     @Test
-    void aFollowerWithoutRoomWritesNothingAndHindersNobodyUntilThereIsRoomAgain() {
+    void followerWithAFullDiskStopsWritingWithoutBlockingTheGroup() {
         produceSome();
         awaitCaughtUp(follower);
         int writes = disk(follower).storage.writes();
         disk(follower).space(DiskSpace.EXHAUSTED);
-        for (int i = 0; i < 200; i++) { // more than its leader's window, in messages
+        for (int i = 0; i < 200; i++) { // more messages than the leader's in-flight window
             produceSome();
         }
         PartitionStatus full = group.status(follower);
         assertThat(full.leader()).isEqualTo(leader);
         assertThat(full.lastIndex()).isLessThan(group.status(leader).lastIndex());
         assertThat(disk(follower).storage.writes())
-                .as("at most the mark behind what was there")
+                .as("at most the flush marker for earlier entries")
                 .isBetween(writes, writes + 1);
         await(() -> assertThat(group.status(leader).peers())
-                .anySatisfy(peer -> assertThat(peer.brokerId() == follower && peer.awaitedMillis() < 100)
+                .anySatisfy(peer -> assertThat(peer.brokerId() == follower && peer.responseWaitMillis() < 100)
                         .isTrue()));
 
-        disk(follower).space(DiskSpace.AMPLE);
+        disk(follower).space(DiskSpace.NORMAL);
         awaitCaughtUp(follower);
         assertThat(group.status(leader).term()).isEqualTo(first.term());
     }
 
     @Test
-    void aFollowerWithoutRoomDoesNotGiveUpItsLeader() {
+    void followerWithAFullDiskKeepsFollowingItsLeader() {
         IntStream.rangeClosed(1, 3).forEach(broker -> disk(broker).space(DiskSpace.EXHAUSTED));
         assertThat(group.produce(ref(first), "a")).isInstanceOf(PartitionReply.DiskFull.class);
         await(() -> assertThat(group.status(leader).commitIndex()).isPositive());
@@ -239,7 +240,7 @@ class StorageFaultTest {
                 .orElseThrow();
     }
 
-    /** Until it has been rebuilt so often, and has everything. */
+    /** Waits until the replica has been rebuilt exactly once and has caught up. */
     private void awaitRebuilt(int broker, int leading) {
         await(() -> {
             assertThat(disk(broker).setAsides()).isEqualTo(1);
@@ -258,7 +259,7 @@ class StorageFaultTest {
     }
 
     @Test
-    void theScrubberFindsDamageAndTheReplicaIsRebuilt() {
+    void corruptionFoundByTheScrubberTriggersARebuild() {
         produceSome();
         awaitCaughtUp(follower);
         flipSomethingInTheFirstRecordOf(follower);
@@ -276,7 +277,7 @@ class StorageFaultTest {
     }
 
     @Test
-    void twoReplicasWithADamagedSectorEachAreRebuiltOneAfterTheOtherAndTheGroupGoesOn() {
+    void twoCorruptedReplicasAreRebuiltOneAtATimeWhileWritesContinue() {
         int other = 6 - leader - follower;
         produceSome();
         awaitCaughtUp(follower);
@@ -295,14 +296,14 @@ class StorageFaultTest {
     }
 
     @Test
-    void aDamagedReplicaStaysAsLongAsAnotherIsAway() {
+    void corruptedReplicaIsNotRebuiltWhileAnotherIsUnreachable() {
         int other = 6 - leader - follower;
         produceSome();
         awaitCaughtUp(follower);
         group.cutOff(other);
         await(() -> assertThat(group.status(leader).peers())
                 .anyMatch(peer -> peer.brokerId() == other
-                        && peer.awaitedMillis() > ReplicaGroup.PATIENT_RAFT.electionTimeoutMillisMin()));
+                        && peer.responseWaitMillis() > ReplicaGroup.PATIENT_RAFT.electionTimeoutMillisMin()));
         flipSomethingInTheFirstRecordOf(follower);
         scrubWhile(() -> await(() -> assertThat(group.status(follower).damage()).contains("entry 2")));
         for (int i = 0; i < 20; i++) {
@@ -314,7 +315,7 @@ class StorageFaultTest {
     }
 
     @Test
-    void aReplicaWhoseLogCannotBeReadAtItsStartIsRebuilt() {
+    void replicaWithAnUnreadableLogAtStartupIsRebuilt() {
         produceSome();
         awaitCaughtUp(follower);
         group.stop(follower);
@@ -325,11 +326,11 @@ class StorageFaultTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void whoReadsADamagedRecordHearsOfItAndAnotherLeads(boolean diskSaysSo) {
+    void fetchOfACorruptedRecordFailsAndLeadershipIsTransferred(boolean diskSaysSo) {
         produceSome();
         assertThat(group.produce(ref(first), "x".repeat(900_000))).isInstanceOf(Produced.class);
         assertThat(group.produce(ref(first), "y".repeat(900_000)))
-                .isInstanceOf(Produced.class); // the first is not cached
+                .isInstanceOf(Produced.class); // evicts the first record from the cache
         if (diskSaysSo) {
             disk(leader).storage.makeUnreadable(firstSegmentOf(leader), IN_FIRST_RECORD);
         } else {
@@ -337,13 +338,13 @@ class StorageFaultTest {
         }
         await(() -> assertThat(group.fetch(ref(first), 0, 100, 0)).isInstanceOf(PartitionReply.ReplicaFailed.class));
         LeaderObserved second = group.awaitLeader(first.term());
-        assertThat(second.term()).as("it has handed over").isEqualTo(first.term() + 1);
+        assertThat(second.term()).as("leadership was transferred in a single election").isEqualTo(first.term() + 1);
         assertThat(group.fetch(ref(second), 0, 100, 0)).isInstanceOf(PartitionReply.Fetched.class);
         awaitRebuilt(leader, second.replica().brokerId());
     }
 
     @Test
-    void aLeaderWithoutRoomHandsOverToOneThatHasSome() {
+    void leaderWithLowDiskSpaceTransfersToABrokerWithFreeSpace() {
         Map<Integer, TestDisk> theirs = new ConcurrentHashMap<>();
         try (ReplicaGroup impatient = new ReplicaGroup(
                 KIT,
@@ -356,7 +357,7 @@ class StorageFaultTest {
                 3)) {
             LeaderObserved full = impatient.awaitLeader(0);
             int withRoom = full.replica().brokerId() % 3 + 1;
-            theirs.forEach((broker, disk) -> disk.space(broker == withRoom ? DiskSpace.AMPLE : DiskSpace.LOW));
+            theirs.forEach((broker, disk) -> disk.space(broker == withRoom ? DiskSpace.NORMAL : DiskSpace.LOW));
             await(() -> {
                 IntStream.rangeClosed(1, 3).filter(broker -> broker != withRoom).forEach(broker -> assertThat(
                                 impatient.produce(impatient.replica(broker), "a"))

@@ -9,32 +9,32 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 
-/** The disk of one broker with one replica: as faulty as {@link SimulatedStorage}, and it can be made to hang. */
+/** A disk for a broker with one replica. It supports the faults of {@link SimulatedStorage} and can also hang. */
 final class TestDisk implements Disk {
     final SimulatedStorage storage = new SimulatedStorage();
     private final ReentrantReadWriteLock hanging = new ReentrantReadWriteLock();
     private volatile boolean onlyForces;
     private volatile boolean readsToo;
     private final AtomicInteger setAsides = new AtomicInteger();
-    private volatile DiskSpace space = DiskSpace.AMPLE;
+    private volatile DiskSpace space = DiskSpace.NORMAL;
 
     void space(DiskSpace now) {
         space = now;
     }
 
-    /** What changes something waits until {@link #goOn()}, to be called by the same thread; reads do not. */
+    /** Blocks all modifications, but not reads, until the same thread calls {@link #goOn()}. */
     void hang() {
         onlyForces = false;
         hanging.writeLock().lock();
     }
 
-    /** The same for forces alone. */
+    /** Blocks only fsyncs. */
     void hangForces() {
         onlyForces = true;
         hanging.writeLock().lock();
     }
 
-    /** Reads and forces wait. */
+    /** Blocks reads and fsyncs. */
     void hangReads() {
         readsToo = true;
         onlyForces = true;
@@ -46,7 +46,7 @@ final class TestDisk implements Disk {
         hanging.writeLock().unlock();
     }
 
-    /** How many operations wait. */
+    /** Returns the number of blocked operations. */
     int waiting() {
         return hanging.getQueueLength();
     }
@@ -72,7 +72,7 @@ final class TestDisk implements Disk {
         }
     }
 
-    /** How many logs were set aside, and are gone. */
+    /** Returns the number of logs that were quarantined. This disk deletes them. */
     int setAsides() {
         return setAsides.get();
     }

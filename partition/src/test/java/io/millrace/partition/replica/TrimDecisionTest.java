@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class TrimDecisionTest {
     @Test
-    void theDecisionIsReadAsItWasWritten() {
+    void encodingRoundTripsAndInvalidPayloadsAreRejected() {
         TrimDecision decision = new TrimDecision(77, 1_700_000_000_000L);
         assertThat(TrimDecision.decode(decision.encode())).isEqualTo(decision);
         byte[] later = decision.encode().toByteArray();

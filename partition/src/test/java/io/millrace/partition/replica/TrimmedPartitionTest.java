@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A partition whose first messages are gone. */
+/** Tests a partition whose log prefix has been truncated. */
 class TrimmedPartitionTest {
     private static final ActorTestKit KIT = ActorTestKit.create("trimmed", ReplicaGroup.CONFIG);
     private static final long PRODUCER = 7;
@@ -42,10 +42,10 @@ class TrimmedPartitionTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void whoLostItsLogLeadsAsIfItHadReadItFromTheBeginning(boolean byContent) throws IOException {
+    void replicaRebuiltFromASnapshotLeadsWithTheFullProducerState(boolean byContent) throws IOException {
         try (ReplicaGroup group = new ReplicaGroup(
                 KIT,
-                broker -> Disk.in(directoryOf(broker), () -> DiskSpace.AMPLE),
+                broker -> Disk.in(directoryOf(broker), () -> DiskSpace.NORMAL),
                 ReplicaGroup.PATIENT_RAFT,
                 byContent ? 2 : 1,
                 PartitionSettings.DEFAULT,

@@ -15,7 +15,7 @@ class TrimsTest {
     }
 
     @Test
-    void aDecisionCountsOnceItIsCommitted() {
+    void decisionTakesEffectOnceCommitted() {
         decided(10, 4);
         assertThat(trims.isEmpty()).isFalse();
         assertThat(trims.committed(9)).isEmpty();
@@ -25,14 +25,14 @@ class TrimsTest {
     }
 
     @Test
-    void ofSeveralTheFarthestCounts() {
+    void highestOfSeveralDecisionsWins() {
         decided(10, 6);
         decided(11, 4);
         assertThat(trims.committed(12)).hasValue(6);
     }
 
     @Test
-    void whatWasThereBeforeAStartIsFoundLate() {
+    void decisionsFromBeforeARestartMayBeAddedOutOfOrder() {
         decided(12, 8);
         decided(10, 6);
         assertThat(trims.committed(10)).hasValue(6);
@@ -40,7 +40,7 @@ class TrimsTest {
     }
 
     @Test
-    void whatIsCutOffOrReplacedWasNeverDecided() {
+    void overwrittenOrClearedDecisionsAreDropped() {
         decided(10, 4);
         decided(12, 8);
         trims.truncated(11);
@@ -51,7 +51,7 @@ class TrimsTest {
     }
 
     @Test
-    void otherEntriesAreNoDecisions() {
+    void otherEntryTypesAreIgnored() {
         trims.appended(new Entry(1, 1, EntryType.DATA, Payload.wrap(new byte[8])));
         assertThat(trims.isEmpty()).isTrue();
     }

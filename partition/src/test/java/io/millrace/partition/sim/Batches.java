@@ -7,8 +7,8 @@ import io.millrace.protocol.record.RecordBatches;
 import java.nio.ByteBuffer;
 
 /**
- * Record batches whose records are bare numbers, each of them used once in all of a simulation: as much of the format as
- * anything here looks at, namely the header.
+ * Simplified record batches whose records are plain numbers, each unique within a simulation. Only the batch header
+ * follows the real format, because the code under test reads nothing else.
  */
 final class Batches {
     private static final int LAST_OFFSET_DELTA = 23;
@@ -18,17 +18,17 @@ final class Batches {
     private static final int RECORD_COUNT = 57;
     private static final int PRODUCERS = 7;
 
-    /** No entry has more. */
+    /** The maximum payload size of an entry. */
     static final int ENTRY_BYTES_MAX = 200;
 
-    /** Takes a record and its offset. */
+    /** Receives the offset and value of a record. */
     interface RecordConsumer {
         void accept(long offset, long value);
     }
 
     private Batches() {}
 
-    /** One batch with the values from {@code first} on, not yet numbered. */
+    /** Returns one batch with consecutive values starting at {@code first}, without assigned offsets. */
     static Payload of(long first, int records, int paddingBytes) {
         ByteBuffer bytes = ByteBuffer.allocate(RecordBatch.HEADER_SIZE + records * Long.BYTES + paddingBytes);
         bytes.putInt(8, bytes.capacity() - 12)

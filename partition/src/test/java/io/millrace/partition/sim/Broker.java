@@ -8,7 +8,10 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
-/** A machine with members of several groups, and a process around them: all of that ends, stands still and loses its disk at once. */
+/**
+ * A simulated broker: a machine and a process that host members of several groups. They all crash, pause and lose their
+ * disk together.
+ */
 final class Broker<P extends SimulatedBrokers.Software> extends Machine {
     private static final long TICK_MICROS_MAX = 100_000;
 
@@ -16,7 +19,7 @@ final class Broker<P extends SimulatedBrokers.Software> extends Machine {
     private final Site site;
     private final SimulatedBrokers<P> all;
     private final SplittableRandom random;
-    /** Those that the process has started, and not deleted since. */
+    /** The members that the process has started and not deleted. */
     private final Set<Member> members = new LinkedHashSet<>();
 
     private @Nullable P process;
@@ -33,7 +36,7 @@ final class Broker<P extends SimulatedBrokers.Software> extends Machine {
         this.random = random;
     }
 
-    /** The running process, which may be paused; null while there is none. */
+    /** Returns the running process, which may be paused, or null if the broker is down. */
     @Nullable P process() {
         return process;
     }
@@ -103,7 +106,7 @@ final class Broker<P extends SimulatedBrokers.Software> extends Machine {
         end(true);
     }
 
-    /** And starts again some time. */
+    /** Crashes the process and schedules its restart. */
     void end(boolean power) {
         if (process == null) {
             return;
@@ -119,7 +122,7 @@ final class Broker<P extends SimulatedBrokers.Software> extends Machine {
         site.timeline.after(all.downMicros(random), this::start);
     }
 
-    /** The disk is empty when it starts again. */
+    /** Crashes the broker and wipes its disk. */
     void loseDisk() {
         end(true);
         disksLost++;
@@ -132,7 +135,7 @@ final class Broker<P extends SimulatedBrokers.Software> extends Machine {
             paused = true;
             int life = lives;
             site.trace.lane(id, Trace.Lane.PAUSED);
-            site.note("broker " + id + " stands still for " + micros / 1_000 + " ms");
+            site.note("broker " + id + " pauses for " + micros / 1_000 + " ms");
             clock.stand(clockToo);
             running().forEach(shell -> shell.pause(micros, clockToo));
             site.timeline.after(micros, () -> {

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
 
-/** What may befall brokers, each with all that is on it. */
+/** Injects faults into whole brokers, affecting all members on them. */
 final class BrokerChaos extends Strikes {
     private final SimulatedBrokers<?> brokers;
 
@@ -35,7 +35,7 @@ final class BrokerChaos extends Strikes {
             }
             case TRANSFER_ASKED -> leaders().forEach(leader -> leader.deliver(new Input.TransferLeadership(anyNode())));
             case TRIM_ASKED -> running().forEach(member -> member.partition().trim());
-            default -> throw new IllegalArgumentException(fault + " is nothing that befalls a broker");
+            default -> throw new IllegalArgumentException(fault + " cannot be injected into a broker");
         }
         return true;
     }
@@ -58,7 +58,7 @@ final class BrokerChaos extends Strikes {
                 .forEach(shell -> shell.disksTakeUpTo(micros));
     }
 
-    /** Only if each group can do without what is there. */
+    /** Wipes the broker's disk, but only if every group can tolerate the loss. */
     private boolean loseDisk(Broker<?> broker) {
         boolean mayBeLost = brokers.worlds().stream()
                 .allMatch(

@@ -4,12 +4,13 @@ import java.util.Set;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
-/** Looks for a seed that shows a bug. */
+/** Searches for a seed that exposes a bug. */
 public final class BugHunt {
     private BugHunt() {}
 
     /**
-     * What finds the bug that is in the classes that this one was loaded with, as {@code PROPERTY in seed N}; null if nothing does.
+     * Searches for a bug in the classes of this class's loader. Returns {@code PROPERTY in seed N}, or null if no seed
+     * finds one.
      *
      * @param likely see {@link #seeds}
      */
@@ -24,8 +25,8 @@ public final class BugHunt {
     }
 
     /**
-     * From 1 to {@code count}, beginning with the one that showed a rare bug when it was hunted last. That only saves time: when the simulator
-     * has changed and it shows nothing any more, all others are tried.
+     * Returns the seeds from 1 to {@code count}, starting with the one that last exposed a rare bug. This only saves
+     * time. If that seed no longer exposes the bug after a change to the simulator, all others are tried.
      */
     static long[] seeds(long likely, long count) {
         return LongStream.concat(LongStream.of(likely), LongStream.rangeClosed(1, count))

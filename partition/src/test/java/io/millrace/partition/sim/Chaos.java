@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 
-/** What may befall the members of one group. */
+/** Injects faults into the members of one group. */
 final class Chaos extends Strikes {
     private final World world;
 
@@ -30,7 +30,7 @@ final class Chaos extends Strikes {
             case POWER_FAILURE_OF_ALL -> crashAll();
             case POWER_FAILURE_IN_DISK_OPERATION ->
                 onSomeDisk(
-                        "the power will go in the middle of a disk operation",
+                        "power will fail during a disk operation",
                         disk -> disk.haltAfter(random.nextInt(12)));
             case FSYNC_ERROR -> onSomeDisk("an fsync will fail", disk -> disk.failForceAfter(random.nextInt(4)));
             case WRITE_ERROR -> onSomeDisk("a write will fail", disk -> disk.failWriteAfter(random.nextInt(8)));
@@ -45,7 +45,7 @@ final class Chaos extends Strikes {
             case TARGET_SET -> setTarget();
             case TRIM_ASKED -> trim();
             case CAMPAIGN -> campaign();
-            default -> throw new IllegalArgumentException(fault + " is nothing that can be done");
+            default -> throw new IllegalArgumentException(fault + " cannot be injected");
         };
     }
 
@@ -53,14 +53,14 @@ final class Chaos extends Strikes {
         return new ArrayList<>(world.members.values());
     }
 
-    // ------------------------------------------------------------------------------------------------------- processes
+    // Processes
 
     private boolean pause(boolean clockToo) {
         if (clockToo && clocksAreReliedOn()) {
             return false;
         }
         boolean any = false;
-        boolean leadersOnly = random.nextInt(3) == 0; // for so long that the others have elected when they go on
+        boolean leadersOnly = random.nextInt(3) == 0; // pause leaders long enough for the others to elect a new one
         for (Shell shell : world.shells()) {
             if (leadersOnly && shell.believesToLead()) {
                 shell.pause(1_000_000 + random.nextLong(2_000_000), clockToo);
@@ -91,7 +91,7 @@ final class Chaos extends Strikes {
         return true;
     }
 
-    /** Several stand for election at about the same time, as if their timeouts were the same. */
+    /** Makes several members campaign at about the same time, as if they had the same timeout. */
     private boolean campaign() {
         long micros = random.nextLong(1_200_000);
         for (Shell shell : world.shells()) {
@@ -116,7 +116,10 @@ final class Chaos extends Strikes {
         return true;
     }
 
-    /** A lease is only as good as the clocks; that is why it is off by default. */
+    /**
+     * Returns whether read leases are enabled. They depend on well-behaved clocks, which is why they are disabled by
+     * default.
+     */
     private boolean clocksAreReliedOn() {
         return world.scenario.settings().readLeaseMillis() > 0;
     }
@@ -152,7 +155,7 @@ final class Chaos extends Strikes {
         }
     }
 
-    // ----------------------------------------------------------------------------------------------------------- disks
+    // Disks
 
     private interface DiskFault {
         void befall(SimulatedStorage disk);
@@ -184,9 +187,10 @@ final class Chaos extends Strikes {
     }
 
     /**
-     * In what is forced and vouched for by something that is forced as well: other damage cannot be told from a torn
-     * write. Only while a majority of voters is without harm, or there may be no leader any more. So not where groups
-     * move: a leader cannot know of damage that nobody has found yet, and may make that member one of two voters.
+     * Flips a bit in data that is flushed and proven durable by a later flushed frame, because other corruption looks
+     * like a torn write. It requires a healthy majority of voters, or the group might never elect a leader again. It is
+     * disabled in reassignment scenarios, because a leader cannot know of undetected corruption and may make the
+     * affected member one of only two voters.
      */
     private boolean flipBit() {
         Member member = anyOf(members());
@@ -210,7 +214,7 @@ final class Chaos extends Strikes {
         return true;
     }
 
-    // ------------------------------------------------------------------------------------------------------ membership
+    // Membership
 
     private List<Shell> leaders() {
         return world.shells().stream().filter(Shell::believesToLead).toList();
@@ -226,7 +230,10 @@ final class Chaos extends Strikes {
         return true;
     }
 
-    /** Not all hear of it at the same time; who starts meanwhile knows it. */
+    /**
+     * Sets new target voters. Running members receive them at different times, and members that start later know them
+     * immediately.
+     */
     private boolean setTarget() {
         TreeSet<NodeId> target = new TreeSet<>();
         int size = 1 + random.nextInt(Math.min(4, world.members.size()));

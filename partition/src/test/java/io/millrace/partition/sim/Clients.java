@@ -6,9 +6,12 @@ import java.util.Objects;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
-/** Ask whoever believes to lead to append values, each of them once, and to show what is there; several may believe so. */
+/**
+ * Simulated clients that append unique values and read them. They use any member that considers itself the leader, and
+ * there may be several.
+ */
 final class Clients {
-    /** Now and then nobody wants anything for a while, and groups fall asleep. */
+    /** On average, the clients go idle after this many rounds, so that groups can quiesce. */
     private static final int RESTS_AFTER = 60;
 
     private static final long RESTS_MICROS_MAX = 8_000_000;
@@ -16,7 +19,7 @@ final class Clients {
     private final World world;
     private final SplittableRandom random;
 
-    /** Frames of one size line up with what a torn write left of others. */
+    /** Whether all entries have the same size, so that new frames line up with the remains of a torn write. */
     private final boolean alike;
 
     private boolean stopped;
@@ -49,7 +52,7 @@ final class Clients {
         stopped = true;
     }
 
-    /** Does nothing if nobody believes to lead. */
+    /** Appends one batch. Does nothing if no member considers itself the leader. */
     void produce() {
         Shell leader = someLeader();
         if (leader != null) {
@@ -67,7 +70,7 @@ final class Clients {
         }
     }
 
-    /** At any member, and more often at one that believes to lead. */
+    /** Reads the end offset on any member, preferring leaders. */
     private void readEnd() {
         Shell leader = random.nextBoolean() ? someLeader() : null;
         if (leader != null) {

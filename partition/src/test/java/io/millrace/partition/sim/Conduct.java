@@ -14,23 +14,23 @@ import java.util.OptionalLong;
 import java.util.Random;
 
 /**
- * How what surrounds a core behaves where it could do wrong. As it stands here, correctly; a planted bug overrides one
- * method, to show that the simulator finds it.
+ * The behavior of the code around the core, at each point where it could go wrong. The defaults are correct. A planted
+ * bug overrides a method to show that the simulator detects it.
  */
 class Conduct {
     static final Conduct CORRECT = new Conduct();
 
-    /** Nothing of an output is done before its hard state is durable. */
+    /** Returns whether an output is performed only after its hard state is durable. */
     boolean waitsForHardState() {
         return true;
     }
 
-    /** What a member knows after a restart. */
+    /** Returns the hard state that a member recovers after a restart. */
     HardState recovered(HardState durable) {
         return durable;
     }
 
-    /** As {@link RaftCore#RaftCore}. */
+    /** Creates the core; see {@link RaftCore#RaftCore}. */
     RaftCore core(
             NodeId self,
             Configuration atStart,
@@ -42,47 +42,50 @@ class Conduct {
         return new RaftCore(self, atStart, settings, hardState, log, random, nowMillis);
     }
 
-    /** What a member begins with whose disk was lost. */
+    /** Returns the initial hard state of a member that has lost its disk. */
     HardState rebuilt(HardState anew) {
         return anew;
     }
 
-    /** What is written to disk is reported when it was synced, not before. */
+    /** Returns whether writes are reported as durable before they are synced. */
     boolean reportsBeforeSync() {
         return false;
     }
 
-    /** Records count once they are written, and are forced so much later (decision 013); 0: they count once they are forced. */
+    /**
+     * Returns the flush delay if records are acknowledged before the fsync (decision 013), or 0 if they are
+     * acknowledged after it.
+     */
     long forcedAfterMicros() {
         return 0;
     }
 
-    /** A sync makes everything written so far survive. */
+    /** Returns whether a sync makes all earlier writes durable. */
     boolean syncs() {
         return true;
     }
 
-    /** The cut that reaches the disk. */
+    /** Returns the truncation that is applied to the disk. */
     OptionalLong cut(OptionalLong truncateFrom) {
         return truncateFrom;
     }
 
-    /** The report that reaches the core. */
+    /** Returns the durability report that is delivered to the core. */
     Input.Durable reported(Shell shell, Input.Durable durable) {
         return durable;
     }
 
-    /** Who sleeps is told of nodes that cannot be reached. */
+    /** Returns whether quiesced members are notified of unreachable nodes. */
     boolean detectsFailures() {
         return true;
     }
 
-    /** A leader asks a majority whether it still leads before it lets anybody read. */
+    /** Returns whether a leader confirms its leadership with a majority before serving a read. */
     boolean confirmsLeadership() {
         return true;
     }
 
-    /** The clock of a process that is stopped counts on. */
+    /** Returns whether the clock keeps running while the process is paused. */
     boolean clockCountsPauses() {
         return true;
     }
@@ -99,37 +102,43 @@ class Conduct {
         return message;
     }
 
-    /** Entries that were read are sent only by the leader of the very term in which they were asked for. */
+    /**
+     * Returns whether entries that were read may be sent. Only the leader of the term in which they were requested may
+     * send them.
+     */
     boolean maySend(boolean leadsInTermOfRead) {
         return leadsInTermOfRead;
     }
 
-    /** Up to where the state machine applies. */
+    /** Returns the index up to which the state machine applies entries. */
     long applyUpTo(long commitIndex, long lastIndex) {
         return commitIndex;
     }
 
-    /** Committed entries are applied as they are, in their order. */
+    /** Returns the entries to apply, which are normally the committed entries unchanged and in order. */
     List<Entry> applied(List<Entry> entries) {
         return entries;
     }
 
-    /** Clients hear of success only once their entry is committed. */
+    /** Returns whether clients are acknowledged on append instead of on commit. */
     boolean acknowledgesWhenAppended() {
         return false;
     }
 
-    /** Who does not lead any more does not know what becomes of its proposals. */
+    /** Returns whether a deposed leader abandons its proposals, whose outcome it can no longer know. */
     boolean abandonsWhenDeposed() {
         return true;
     }
 
-    /** A new leader does not know what its predecessors have acknowledged until its own first entry is committed. */
+    /**
+     * Returns whether a new leader serves only after its first entry is committed. Until then, it does not know what
+     * its predecessors acknowledged.
+     */
     boolean servesOnlyAfterOwnEntry() {
         return true;
     }
 
-    /** The offset of the first record that a leader appends. */
+    /** Returns the offset of the first record that a new leader appends. */
     long firstOffset(long logEndOffset, long highWatermark) {
         return logEndOffset;
     }

@@ -18,27 +18,27 @@ import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A member's disk through all its lives: the real log over a directory that loses, tears and fails, and beside it what
- * was written and forced, to tell after each crash whether the log kept what it must.
+ * A member's disk across restarts. It runs the real log on faulty simulated storage, and keeps a model of what was
+ * written and flushed. After each crash, it checks the recovered log against that model.
  */
 final class Disk {
-    /** Who hears of entries that leave the disk, or are not what they should be. */
+    /** A listener for entries that are removed from the disk or recovered incorrectly. */
     interface Observer {
         void cut(List<Entry> entries);
 
         void broken(String what);
 
-        /** All entries up to one that is committed. */
+        /** Returns all entries up to the given committed index. */
         List<Entry> committedUpTo(long index);
 
-        /** Opening found fewer entries than had been forced. */
+        /** Called when recovery finds fewer entries than were flushed. */
         void lost(int forced, int found);
 
-        /** These counted, and had not been forced when the power failed. */
+        /** Called with entries that were acknowledged before the fsync and then lost in a power failure. */
         void forgotten(List<Entry> entries);
     }
 
-    /** The newest segment, and where it ended. */
+    /** The active segment and its size. */
     private record End(long firstIndex, long sizeBytes) {}
 
     private final LogSettings settings;
@@ -46,22 +46,23 @@ final class Disk {
     private final Observer observer;
     private final SimulatedStorage storage = new SimulatedStorage();
 
-    /**
-     * What the log was given, whether it is done with it or not, from index 1: what it was given a snapshot for, too.
-     */
+    /** All entries passed to the log, from index 1. Includes writes in progress and entries replaced by a snapshot. */
     private final ArrayList<Entry> written = new ArrayList<>();
-    /** So many of them survive whatever happens. */
+    /** The number of entries that must survive any crash. */
     private int forced;
-    /** So many count as if they did, if that is more. */
+    /** The number of entries that were reported as durable without an fsync. */
     private int counted;
 
-    /** A snapshot was to take the place of all of it, and of these entries; it may have, or not. */
+    /** The entries covered by a snapshot whose installation may or may not have completed. */
     private @Nullable List<Entry> replacement;
-    /** The log may begin after this entry, not later. */
+    /** The highest index after which the log may start. */
     private long trimmedTo;
 
     private @Nullable SegmentedLog log;
-    /** What was forced last; and what was forced before, so that what was forced last says so. */
+    /**
+     * The end of the log at the latest fsync. The next field holds the end at the fsync before, which the latest one
+     * proves durable.
+     */
     private @Nullable End lastForced;
 
     private @Nullable End vouchedFor;
@@ -76,12 +77,12 @@ final class Disk {
         return storage;
     }
 
-    /** What is on disk for sure, or counts as if it were, from index 1. */
+    /** Returns the entries, from index 1, that are flushed or were reported as durable. */
     List<Entry> synced() {
         return written.subList(0, syncedCount());
     }
 
-    /** Of the last entry that may be there; 0 if there is none. */
+    /** Returns the term of the last entry that may be on disk, or 0 if there is none. */
     long lastTerm() {
         return Math.max(lastTermOf(written), lastTermOf(replacement == null ? List.of() : replacement));
     }
@@ -94,7 +95,7 @@ final class Disk {
         return Math.max(forced, counted);
     }
 
-    /** Opens the log, or finds that it cannot be opened; then nothing has changed. */
+    /** Opens the log and checks its contents. If opening fails, the model is unchanged. */
     SegmentedLog open() throws IOException {
         SegmentedLog opened = storage.openLog(settings, OffsetReader.recordBatches(), salts::nextLong);
         List<Entry> replacing = replacement;
@@ -106,13 +107,13 @@ final class Disk {
         List<Entry> found = new ArrayList<>(written.subList(0, Math.min(start, written.size())));
         found.addAll(opened.read(opened.firstIndex(), Long.MAX_VALUE, Integer.MAX_VALUE));
         if (start > trimmedTo) {
-            observer.broken("begins after " + start + ", and may only after " + trimmedTo);
+            observer.broken("starts after index " + start + ", but was truncated only up to " + trimmedTo);
         }
         if (found.size() < forced) {
             observer.lost(forced, found.size());
         }
         if (found.size() > written.size() || !found.equals(written.subList(0, found.size()))) {
-            observer.broken("finds entries that were never written");
+            observer.broken("recovered entries that were never written");
         }
         if (found.size() < counted) {
             observer.forgotten(List.copyOf(written.subList(found.size(), counted)));
@@ -149,7 +150,7 @@ final class Disk {
             observer.cut(List.copyOf(written.subList(kept, syncedCount())));
         }
         counted = Math.min(counted, kept);
-        forced = Math.min(forced, kept); // from now on a crash may take the rest, until it has to
+        forced = Math.min(forced, kept); // until the truncation completes, a crash may or may not remove the rest
         log().truncateFrom(index);
         written.subList(Math.min(kept, written.size()), written.size()).clear();
         forced = written.size();
@@ -166,7 +167,10 @@ final class Disk {
         return log().start();
     }
 
-    /** All that is there goes; what was forced of it, if it is not of what the snapshot stands for. */
+    /**
+     * Replaces the log with a snapshot. Flushed entries that differ from those covered by the snapshot are reported as
+     * truncated.
+     */
     void reset(Snapshot snapshot) throws IOException {
         List<Entry> replacing = observer.committedUpTo(snapshot.position().index());
         int same = 0;
@@ -176,7 +180,7 @@ final class Disk {
         }
         observer.cut(List.copyOf(written.subList(same, syncedCount())));
         counted = 0;
-        forced = Math.min(forced, same); // from now on a crash may take the rest, until it has to
+        forced = Math.min(forced, same); // until the reset completes, a crash may or may not remove the rest
         replacement = replacing;
         log().reset(snapshot);
         replacement = null;
@@ -190,7 +194,7 @@ final class Disk {
         log().append(entries);
     }
 
-    /** What is written counts, and may be lost with the power. */
+    /** Reports all written entries as durable without an fsync. A power failure may lose them. */
     void count() {
         counted = written.size();
     }
@@ -211,10 +215,10 @@ final class Disk {
     }
 
     /**
-     * Flips a bit in what is forced and vouched for by something that is forced as well: damage to the last force alone
-     * cannot be told from a torn write.
+     * Flips a bit in data that is flushed and proven durable by a later flushed frame. Corruption of only the last
+     * fsync looks like a torn write.
      *
-     * @return whether there is such a bit
+     * @return whether such a bit exists
      */
     boolean flipBit(SplittableRandom random) {
         List<String> names = storage.list().stream()
@@ -239,7 +243,7 @@ final class Disk {
         return true;
     }
 
-    /** All of it is gone. Nobody may have it open. */
+    /** Deletes everything. The log must not be open. */
     void wipe() {
         storage.clearFaults();
         storage.limitTo(Long.MAX_VALUE);
@@ -258,13 +262,13 @@ final class Disk {
         replacement = null;
     }
 
-    /** The power fails. */
+    /** Simulates a power failure. */
     void crash(SplittableRandom random) {
         storage.crash(new Random(random.nextLong()));
         log = null;
     }
 
-    /** The process ends, and the operating system goes on. */
+    /** Simulates a process crash that the operating system survives. */
     void kill() {
         storage.kill();
         log = null;

@@ -9,8 +9,8 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 
 /**
- * Tells a sleeping member that a node it relies on cannot be reached, or was replaced: seconds late, and sometimes although
- * nothing is the matter. And tells everybody, mostly, of a process whose connections have closed.
+ * A simulated failure detector. It notifies a quiesced member when a watched node is unreachable or has restarted, with
+ * a delay of seconds and occasional false positives. It also notifies most members when a process's connections close.
  */
 final class FailureDetector {
     private static final long LOOKS_EVERY_MICROS_MAX = 1_500_000;
@@ -25,7 +25,10 @@ final class FailureDetector {
         this.random = random;
     }
 
-    /** Until this member relies on others, or on nobody. A sole voter relies on nobody, and may still await a learner. */
+    /**
+     * Watches the nodes until the member's watched set changes. A sole voter watches no node, but may still await a
+     * learner.
+     */
     void watch(Shell sleeper, Set<NodeId> nodes) {
         if (!nodes.isEmpty() || !sleeper.core().awaitedPeers().isEmpty()) {
             sleeps++;
@@ -35,7 +38,10 @@ final class FailureDetector {
         }
     }
 
-    /** Not because the power went: then there is nobody who could close them. */
+    /**
+     * Reports that a process has ended and its connections were closed. Not used for power failures, which close no
+     * connections.
+     */
     void processEnded(NodeId ended) {
         for (Shell other : world.shells()) {
             boolean hears = world.conduct.detectsFailures()
@@ -43,7 +49,8 @@ final class FailureDetector {
                     && random.nextInt(10) > 0;
             if (hears) {
                 NodeId said =
-                        random.nextInt(30) > 0 ? ended : other.leader().orElse(ended); // that one only had a bad link
+                        // a false positive, as if the connection to the leader had failed
+                        random.nextInt(30) > 0 ? ended : other.leader().orElse(ended);
                 world.timeline.after(
                         1 + random.nextLong(CLOSES_WITHIN_MICROS),
                         () -> other.deliver(new Input.PeerUnreachable(said)));
@@ -51,7 +58,7 @@ final class FailureDetector {
         }
     }
 
-    /** How often a member fell asleep. */
+    /** Returns how many times a member has quiesced. */
     long sleeps() {
         return sleeps;
     }
@@ -81,7 +88,7 @@ final class FailureDetector {
         });
     }
 
-    /** What a leader that is awake believes, which may be wrong. */
+    /** Returns an active leader's view of whether a node is reachable. The result is occasionally wrong. */
     boolean believesReachable(NodeId from, NodeId node) {
         boolean wrong = !world.faults.equals(Faults.NONE) && random.nextInt(50) == 0;
         return wrong

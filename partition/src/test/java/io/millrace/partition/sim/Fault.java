@@ -2,33 +2,36 @@ package io.millrace.partition.sim;
 
 import java.util.Locale;
 
-/** What can go wrong. How often it did is counted, and reported; what {@link Chaos} does has a weight in {@link Faults}. */
+/**
+ * The faults and their consequences, which are counted and reported. Faults that {@link Chaos} injects have a weight in
+ * {@link Faults}.
+ */
 enum Fault {
-    // Of the network, message by message.
+    // Network faults that affect a single message.
     LOST,
     DUPLICATED,
     DELAYED,
     OVERTAKEN,
-    /** Sent over a link that is cut. */
+    /** A message was sent across a network partition. */
     CUT_OFF,
 
-    // What Chaos does.
+    // Faults that Chaos injects.
     LINKS_CUT,
     LINKS_CUT_ONE_WAY,
     LINKS_HEALED,
     PAUSE,
-    /** The whole machine stands still, its clock too. */
+    /** The whole machine is suspended, including its clock. */
     SUSPENSION,
-    /** The process ends; what it wrote is there. */
+    /** The process crashes, and the page cache survives. */
     KILL,
-    /** What was not forced is subject to chance: sectors are old, new or torn. */
+    /** Each unflushed sector ends up old, new or torn. */
     POWER_FAILURE,
     POWER_FAILURE_OF_ALL,
-    /** Power fails between two steps of one change of the disk. */
+    /** Power fails between two steps of a disk operation. */
     POWER_FAILURE_IN_DISK_OPERATION,
-    /** Power fails after entries were cut off, before those in their place are forced. */
+    /** Power fails after a truncation, before the replacement entries are flushed. */
     POWER_FAILURE_AFTER_CUT,
-    /** Power fails between two stages of performing one output. */
+    /** The member crashes between two stages of performing an output. */
     CRASH_BETWEEN_STAGES,
     SLOW_DISK,
     FSYNC_ERROR,
@@ -38,35 +41,38 @@ enum Fault {
     LOST_DISK,
     CLOCK_JUMP,
     CLOCK_RATE,
-    /** A leader is asked to add, promote, demote or remove somebody. */
+    /** A leader is asked to add, promote, demote or remove a member. */
     CHANGE_ASKED,
     TRANSFER_ASKED,
-    /** Other members are to be the group; who leads sees to that. */
+    /** The group gets new target voters, and its leader performs the reassignment. */
     TARGET_SET,
-    /** Some member needs the beginning of its log no more. */
+    /** A member is asked to truncate its log prefix. */
     TRIM_ASKED,
     CAMPAIGN,
 
-    // What came of it.
+    // Consequences.
     STALLED_READ,
     FAILED_READ,
     DISK_ERROR_STOPPED_A_MEMBER,
     RECOVERY_INTERRUPTED,
-    /** Records that had counted, and were not forced, went with the power. */
+    /** Acknowledged but unflushed records were lost in a power failure. */
     UNFORCED_LOST,
     DAMAGE_DETECTED,
-    /** A member whose log was found damaged while it ran set it aside with the group's consent. */
+    /** A running member discarded its corrupt log with the leader's approval. */
     REPAIRED,
-    /** A member began anew, in another incarnation, because its disk was damaged or lost. */
+    /** A member restarted with a new incarnation because its disk was corrupt or lost. */
     REBUILT,
     TRIMMED,
-    /** The first piece of a snapshot leaves, and a later one. */
+    /** The first chunk of a snapshot was sent. The next constant counts later chunks. */
     SNAPSHOT_BEGUN,
     SNAPSHOT_CONTINUED,
     SNAPSHOT_INSTALLED,
     MEMBERSHIP_CHANGED,
     HANDED_OVER,
-    /** Damage of what nothing on the disk vouches for looks like a torn write: see the package description of the log. */
+    /**
+     * Corruption of data that nothing proves durable, which looks like a torn write. See the documentation of the log
+     * package.
+     */
     DAMAGE_BEYOND_DETECTION;
 
     @Override

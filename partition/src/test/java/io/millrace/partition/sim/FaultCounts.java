@@ -4,7 +4,7 @@ import java.util.Collections;
 import java.util.EnumMap;
 import java.util.Map;
 
-/** How often what happened. */
+/** The number of occurrences of each fault. */
 final class FaultCounts {
     private final EnumMap<Fault, Long> counts = new EnumMap<>(Fault.class);
 

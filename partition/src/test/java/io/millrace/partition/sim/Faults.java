@@ -6,13 +6,13 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * How hostile the world is.
+ * The kinds and rates of faults in a simulation.
  *
- * @param network what happens to messages
- * @param crashPoint probability of a crash between two stages of performing one output
- * @param stalls probability of a read of the log, or a report of the log's writer, that takes up to {@link #STALL_MICROS}
- * @param chaosEveryMicros the mean time between two of {@code strikes}
- * @param strikes what {@link Chaos} chooses from, by weight
+ * @param network the faults that affect messages
+ * @param crashPoint the probability of a crash between two stages of performing an output
+ * @param stalls the probability that a log read or a report of the log writer takes up to {@link #STALL_MICROS}
+ * @param chaosEveryMicros the mean time between two injected faults
+ * @param strikes the weights of the faults that {@link Chaos} injects
  */
 record Faults(
         String name,
@@ -23,10 +23,11 @@ record Faults(
         Map<Fault, Integer> strikes) {
 
     /**
-     * Probabilities are per message.
+     * The network faults. Probabilities are per message.
      *
-     * @param longDelay a message takes up to {@link #longDelayMicros} and not only {@link #delayMicros}
-     * @param inOrder messages between two members stay in order, as Akka's do; else they overtake each other
+     * @param longDelay the probability that a message takes up to {@link #longDelayMicros} instead of
+     *     {@link #delayMicros}
+     * @param inOrder whether messages between two members stay in order, as they do in Akka
      */
     record Network(
             double loss,
@@ -70,7 +71,7 @@ record Faults(
             Fault.CLOCK_RATE,
             1);
 
-    /** Replicas move, among everything else. */
+    /** Reassignments combined with most other faults. */
     static final Faults MOVES = new Faults(
             "moves",
             new Network(0.03, 0.05, 0.03, 10_000, 1_000_000, false),
@@ -93,7 +94,7 @@ record Faults(
                     1,
                     weights(Fault.LOST_DISK, 1, Fault.BIT_FLIP, 1)));
 
-    /** What the seeds choose from. */
+    /** The profiles from which a seed selects. */
     static final List<Faults> MIXES = List.of(
             new Faults("calm", Network.GOOD, 0, 0, 1_000_000, weights(Fault.CHANGE_ASKED, 1, Fault.TRIM_ASKED, 1)),
             new Faults("slow disks", Network.GOOD, 0, 0.05, 500_000, weights(Fault.SLOW_DISK, 1)),
@@ -150,7 +151,7 @@ record Faults(
                             2,
                             weights(Fault.LOST_DISK, 1))),
             new Faults(
-                    "rotting disks",
+                    "bit rot",
                     new Network(0.01, 0.01, 0, 5_000, 0, true),
                     0,
                     0.02,
@@ -206,7 +207,7 @@ record Faults(
 
     private static final Network USUAL = new Network(0.01, 0.01, 0.005, 5_000, 500_000, true);
 
-    /** What may befall whole brokers. */
+    /** The profiles for faults that affect whole brokers. */
     static final List<Faults> OF_BROKERS = List.of(
             new Faults(
                     "brokers crash",
@@ -217,7 +218,7 @@ record Faults(
                     together(
                             6, CRASHES, 2, PAUSES, 2, LINKS, 2, weights(Fault.TRANSFER_ASKED, 1, Fault.TRIM_ASKED, 2))),
             new Faults(
-                    "brokers are apart",
+                    "brokers are partitioned",
                     USUAL,
                     0,
                     0.001,
@@ -225,7 +226,7 @@ record Faults(
                     together(
                             8, LINKS, 1, CRASHES, 2, PAUSES, 2, weights(Fault.TRANSFER_ASKED, 1, Fault.TRIM_ASKED, 2))),
             new Faults(
-                    "brokers stand still",
+                    "brokers pause",
                     USUAL,
                     0,
                     0.001,
@@ -243,14 +244,14 @@ record Faults(
         strikes = new EnumMap<>(strikes);
     }
 
-    /** Whether nothing happens that is a reason for an election. */
+    /** Returns whether slow disks are the only fault, so that no election is justified. */
     boolean areSlowDisksAtMost() {
         return network.equals(Network.GOOD)
                 && crashPoint == 0
                 && strikes.keySet().equals(Set.of(Fault.SLOW_DISK));
     }
 
-    /** Faults and weights in turn. */
+    /** Builds a map from alternating faults and weights. */
     private static Map<Fault, Integer> weights(Object... faultsAndWeights) {
         Map<Fault, Integer> weights = new EnumMap<>(Fault.class);
         for (int i = 0; i < faultsAndWeights.length; i += 2) {
@@ -259,7 +260,10 @@ record Faults(
         return weights;
     }
 
-    /** Factors and weights in turn: each group has as much weight as its factor says, in parts of its own. */
+    /**
+     * Combines alternating factors and weight maps. Each map's weights are scaled so that their sum is proportional to
+     * its factor.
+     */
     @SuppressWarnings("unchecked")
     private static Map<Fault, Integer> together(Object... factorsAndWeights) {
         Map<Fault, Integer> all = new EnumMap<>(Fault.class);

@@ -2,7 +2,7 @@ package io.millrace.partition.sim;
 
 import io.millrace.partition.raft.Entry;
 
-/** Hashes that are the same in every JVM, unlike {@link Object#hashCode()} of an enum. */
+/** Hash functions whose results are the same in every JVM, unlike {@link Object#hashCode()} of an enum. */
 final class Hashing {
     private Hashing() {}
 
@@ -12,7 +12,7 @@ final class Hashing {
         return mixed ^ (mixed >>> 32);
     }
 
-    /** Over an entry and, by the hash of the one before it, the whole log up to it. */
+    /** Returns the hash of the log up to this entry, given the hash of the log before it. */
     static long chain(long before, Entry entry) {
         return mix(
                 mix(mix(mix(before, entry.index()), entry.term()), entry.type().code()), content(entry));

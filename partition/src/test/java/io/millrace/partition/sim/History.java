@@ -4,40 +4,40 @@ import io.millrace.partition.raft.Payload;
 import java.util.BitSet;
 
 /**
- * What clients asked and were told, and whether one log that changes in an instant could have told it.
+ * A linearizability checker for the clients' operations.
  *
- * <p>Deciding linearizability is hard in general; for a log it is not, because every operation names its place. An append
- * that got the offsets {@code [b, b+n)} stands between {@code b} and {@code b+n}; a read that saw {@code e} as the end stands
- * at {@code e}. So there is only one candidate for the order of operations: that of their places (reads at one place
- * commute). It is a linearization if and only if
+ * <p>Checking linearizability is hard in general, but easy for a log because every operation has a position. An append
+ * that received the offsets {@code [b, b+n)} lies between {@code b} and {@code b+n}, and a read that saw the end offset
+ * {@code e} lies at {@code e}. The only candidate order is therefore the order of positions, in which reads at the same
+ * position commute. It is a linearization if and only if:
  *
  * <ol>
- *   <li>all that was seen is one sequence: each offset has one record, for all appends and reads, each value is at one
- *       offset, and there are no gaps
- *   <li>it agrees with real time: if X was answered before Y was asked, X does not stand after Y.
+ *   <li>All observations form one sequence. Each offset has the same record in all appends and reads, each value has
+ *       one offset, and there are no gaps.
+ *   <li>The order respects real time. If X completed before Y started, X's position is not after Y's.
  * </ol>
  *
- * <p>Necessary is obvious. Sufficient: were there a cycle of "stands before" and "was answered before", then by (2) places
- * never fall along it; so all its places are equal, it has no edge of the first kind, and the second kind alone, an order
- * of intervals, has no cycle.
+ * <p>Both conditions are clearly necessary. To see that they are sufficient, assume a cycle of "has an earlier position
+ * than" and "completed before" edges. By (2), positions never decrease along the cycle, so they are all equal and the
+ * cycle has no edge of the first kind. The second kind alone is an interval order, which has no cycles.
  *
- * <p>Checking (2) for all pairs takes one number: each operation is given, when it is asked, the latest place of anything
- * answered so far ({@link #floor}), and must not stand before that. An append that is never answered has no end in time, so
- * it is nobody's X; as a Y it is checked when it turns out to have a place, that is, when it is committed. So the check is
- * complete, and costs as much as the history is long.
+ * <p>One number suffices to check (2) for all pairs. When an operation starts, it records the highest position of any
+ * completed operation ({@link #floor}), and its own position must not be lower. An append that never completes cannot
+ * be an X. As a Y, it is checked when it gets a position, which is when it is committed. The check is therefore
+ * complete and takes linear time.
  *
- * <p>What a leader answers to a fetch from its own knowledge claims less: records at their offsets and nothing that is not
- * committed, though perhaps not the latest. Of such reads only (1) is checked.
+ * <p>A fetch that a leader serves from its local state has a weaker guarantee: it returns committed records at their
+ * offsets, but may be stale. Only (1) is checked for such reads.
  */
 final class History {
     private final SafetyChecks checks;
-    /** The committed records' values, by offset. */
+    /** The values of the committed records, by offset. */
     private final LongList committed = new LongList();
-    /** By value, which count from 0: what {@link #floor} was when it was asked to be appended. */
+    /** The value of {@link #floor} when each value's append started, indexed by value. Values count from 0. */
     private final LongList floorOf = new LongList();
 
     private final BitSet values = new BitSet();
-    /** Everything up to here was answered. */
+    /** The highest position of any completed operation. */
     private long floor;
 
     private long acknowledged;
@@ -47,7 +47,7 @@ final class History {
         this.checks = checks;
     }
 
-    /** Asks for so many records; the first one's value. */
+    /** Starts an append of the given number of records and returns the first value. */
     long append(int records) {
         long first = floorOf.size();
         for (int i = 0; i < records; i++) {
@@ -56,31 +56,31 @@ final class History {
         return first;
     }
 
-    /** What a read must see at least that is asked now. */
+    /** Returns the minimum end offset that a read starting now must see. */
     long floor() {
         return floor;
     }
 
-    /** The next entry that any member commits. */
+    /** Records the next entry when it is first committed by any member. */
     void committed(long index, Payload batches) {
         Batches.forEachRecord(batches, (offset, value) -> {
             checks.check(
                     offset == committed.size(),
                     Property.OFFSETS_ARE_DENSE,
-                    "entry %s has a record at offset %s after %s",
+                    "entry %s has a record at offset %s, but the next offset is %s",
                     index,
                     offset,
                     committed.size());
             checks.check(
                     value >= 0 && value < floorOf.size() && !values.get((int) value),
                     Property.COMMITTED_STAYS,
-                    "value %s in entry %s was never sent, or is committed for the second time",
+                    "value %s in entry %s was never sent or is committed twice",
                     value,
                     index);
             checks.check(
                     floorOf.get(value) <= offset,
                     Property.LINEARIZABLE,
-                    "value %s is at offset %s, though all up to %s was answered before it was sent",
+                    "value %s is at offset %s, but offsets up to %s were acknowledged before it was sent",
                     value,
                     offset,
                     floorOf.get(value));
@@ -89,13 +89,13 @@ final class History {
         });
     }
 
-    /** A client is told that its values from {@code first} on have the offsets from {@code base} on. */
+    /** Records an acknowledgment that the values from {@code first} have the offsets from {@code base}. */
     void acknowledged(long base, long first, int records) {
         for (int i = 0; i < records; i++) {
             checks.check(
                     isCommitted(base + i, first + i),
                     Property.ACKNOWLEDGED_STAYS,
-                    "value %s is acknowledged at offset %s and not committed there",
+                    "value %s was acknowledged at offset %s but is not committed there",
                     first + i,
                     base + i);
         }
@@ -103,29 +103,29 @@ final class History {
         floor = Math.max(floor, base + records);
     }
 
-    /** A client is told that these records are at their offsets. */
+    /** Records that a client has read these records. */
     void read(Payload batches) {
         Batches.forEachRecord(
                 batches,
                 (offset, value) -> checks.check(
                         isCommitted(offset, value),
                         Property.READS_ARE_TRUE,
-                        "value %s is read at offset %s and not committed there",
+                        "value %s was read at offset %s but is not committed there",
                         value,
                         offset));
         read++;
     }
 
     /**
-     * A client is told that the log ends at {@code end}, with the promise that this was so at some moment since it asked.
+     * Records a linearizable read of the end offset.
      *
-     * @param floorThen what {@link #floor()} was when it asked
+     * @param floorThen the value of {@link #floor()} when the read started
      */
     void endRead(long floorThen, long end) {
         checks.check(
                 floorThen <= end && end <= committed.size(),
                 Property.LINEARIZABLE,
-                "a read sees the end at %s, though all up to %s was answered before; committed is all up to %s",
+                "a read returned end offset %s, but it must be between %s (already acknowledged) and %s (committed)",
                 end,
                 floorThen,
                 committed.size());
@@ -137,7 +137,7 @@ final class History {
         return offset >= 0 && offset < committed.size() && committed.get(offset) == value;
     }
 
-    /** The offset after the last committed record. */
+    /** Returns the offset after the last committed record. */
     long end() {
         return committed.size();
     }

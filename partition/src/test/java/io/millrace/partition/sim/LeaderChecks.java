@@ -13,9 +13,11 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** What is expected of leaders beyond safety: no others in their place without need, not without a majority, no floods. */
+/**
+ * Checks on leaders beyond safety: no needless elections, no leadership without a quorum, and bounded in-flight data.
+ */
 final class LeaderChecks {
-    /** Elections may be under way for so long after somebody has won one. */
+    /** The time after an election during which further elections are tolerated. */
     private static final long SETTLES_MICROS = 10_000_000;
 
     private record Hearing(NodeId leader, NodeId from) {}
@@ -23,14 +25,17 @@ final class LeaderChecks {
     private final World world;
     private final RaftSettings settings;
     private final boolean onlyDisksAreSlow;
-    /** By the leader's own clock, in milliseconds; also when it began to lead, and when it slept last. */
+    /**
+     * The last contact in milliseconds on the leader's clock. It is reset when the leader is elected or wakes from
+     * quiescence.
+     */
     private final Map<Hearing, Long> heardMillis = new HashMap<>();
 
     private final Map<NodeId, Membership> memberships = new HashMap<>();
     private final Set<NodeId> asleep = new TreeSet<>();
     private @Nullable NodeId elected;
     private long electedMicros = Long.MAX_VALUE;
-    /** Somebody else is to lead: that is no deposition. */
+    /** The time of the last leadership transfer. The resulting leader change does not count as a needless election. */
     private long handedOverMicros = Long.MIN_VALUE / 2;
 
     LeaderChecks(World world) {
@@ -91,7 +96,7 @@ final class LeaderChecks {
     private void hearsMajority(Shell leader) {
         Membership membership = leader.core().membership();
         if (!membership.equals(memberships.put(leader.id(), membership))) {
-            membership.voters().forEach(voter -> heard(leader.id(), voter)); // some may be new
+            membership.voters().forEach(voter -> heard(leader.id(), voter)); // some voters may be new
         }
         long now = leader.member.clock.nowMillis();
         long patience = settings.silenceMillisMax() + settings.electionTimeoutMillisMin();
@@ -102,7 +107,7 @@ final class LeaderChecks {
         world.checks.check(
                 heard >= membership.quorum(),
                 Property.LEADER_HEARS_MAJORITY,
-                "%s leads term %s and has heard of %s voters only within %s ms",
+                "%s leads term %s, but only %s voters have responded within %s ms",
                 leader.id(),
                 leader.core().term(),
                 heard,
@@ -117,7 +122,7 @@ final class LeaderChecks {
             world.checks.check(
                     peer.getValue().inflightBytes() <= most,
                     Property.BOUNDED,
-                    "%s bytes are on their way from %s to %s",
+                    "%s bytes are in flight from %s to %s",
                     peer.getValue().inflightBytes(),
                     leader.id(),
                     peer.getKey());

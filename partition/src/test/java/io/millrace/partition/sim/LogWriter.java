@@ -13,11 +13,11 @@ import java.util.OptionalLong;
 import java.util.SplittableRandom;
 
 /**
- * The writer's thread of one life of a member, in virtual time: takes cuts and appends in order, writes all that is
- * waiting, forces once for all of it (group commit), and reports. The first failure is its last word.
+ * The simulated log writer thread for one run of a member. It applies truncations and appends in order, writes
+ * everything that is queued, fsyncs once (group commit), and reports the result. It stops at the first failure.
  */
 final class LogWriter {
-    /** Who hears from it. */
+    /** A listener for the writer's results. */
     interface Listener {
         void durable(Input.Durable durable);
 
@@ -25,7 +25,7 @@ final class LogWriter {
 
         void failed(Exception failure);
 
-        /** The power goes just now. */
+        /** Triggers a power failure at this point. */
         void powerFails();
     }
 
@@ -34,8 +34,10 @@ final class LogWriter {
     }
 
     /**
-     * @param cuts whether it takes away what was there
-     * @param durable what holds once this is synced; nothing new if it only takes away the beginning
+     * A queued disk operation.
+     *
+     * @param cuts whether it removes existing entries
+     * @param durable the report to send after the sync; empty for a prefix truncation
      */
     private record Work(DiskOperation operation, boolean cuts, Optional<Input.Durable> durable) {}
 
@@ -49,7 +51,7 @@ final class LogWriter {
     private final ArrayDeque<Work> waiting = new ArrayDeque<>();
     private boolean working;
     private boolean stopped;
-    /** Something was written that does not count before it is on disk. */
+    /** Whether an entry was written that must be flushed before it is reported. */
     private boolean mustForce;
 
     private boolean forceIsDue;
@@ -65,7 +67,11 @@ final class LogWriter {
         this.listener = listener;
     }
 
-    /** @param append never empty: a member cuts only to append */
+    /**
+     * Queues an append, optionally preceded by a truncation.
+     *
+     * @param append never empty, because a member truncates only in order to append
+     */
     void write(OptionalLong truncateFrom, List<Entry> append, long logEpoch) {
         OptionalLong cut = conduct.cut(truncateFrom);
         add(
@@ -120,7 +126,7 @@ final class LogWriter {
                 }
             }
             if (taken.stream().anyMatch(Work::cuts) && !stopped && world.mayLosePowerAfterCut(random)) {
-                listener.powerFails(); // what is cut is cut, whatever was written since
+                listener.powerFails(); // the truncation must survive, whatever was written after it
             }
             sync(taken.stream().flatMap(work -> work.durable().stream()).toList());
         });
@@ -172,7 +178,7 @@ final class LogWriter {
         }
     }
 
-    /** A message to the actor: may wait, but never overtakes an earlier one. */
+    /** Sends a report to the actor. Reports may be delayed but are never reordered. */
     private void report(Runnable message) {
         long delayMicrosMax = world.stalls(random) ? Faults.STALL_MICROS : 200;
         lastReportMicros = Math.max(lastReportMicros, timeline.nowMicros() + random.nextLong(delayMicrosMax));

@@ -2,7 +2,7 @@ package io.millrace.partition.sim;
 
 import java.util.Arrays;
 
-/** Numbers in a row, cut at the end now and then. */
+/** A growable list of primitive longs that can be truncated. */
 final class LongList {
     private long[] values = new long[16];
     private int size;

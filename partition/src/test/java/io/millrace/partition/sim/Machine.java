@@ -1,6 +1,6 @@
 package io.millrace.partition.sim;
 
-/** What a member runs on. Here it is alone there, and a new process follows when one has ended. */
+/** The machine on which a member runs. In this base class, it hosts one member, which restarts after each crash. */
 class Machine {
     final NodeClock clock;
 
@@ -9,18 +9,18 @@ class Machine {
     }
 
     /**
-     * The process ends at a moment of a member's choosing.
+     * Crashes the process at a point that the member chooses.
      *
-     * @param power whether the machine's power goes
+     * @param power whether the machine also loses power
      */
     void crash(Member member, boolean power) {
         member.crash(power);
     }
 
-    /** The power went in the middle of an operation of a member's disk, and that member has ended. */
+    /** Called when power has failed during a member's disk operation and that member has stopped. */
     void powerLost() {}
 
-    /** Whether this member, which does not run, may start. */
+    /** Returns whether this stopped member may start. */
     boolean mayStart(Member member) {
         return true;
     }

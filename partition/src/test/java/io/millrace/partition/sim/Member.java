@@ -16,9 +16,9 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
-/** One member through all its lives: its machine, its journal and its disk survive crashes, its {@link Shell} does not. */
+/** A member across restarts. Its machine, journal and disk survive crashes, but its {@link Shell} does not. */
 final class Member {
-    /** A machine that has lost power is back when the others have long had an election. */
+    /** The reboot time after a power failure. It is long enough for the other members to elect a leader. */
     private static final long BOOT_MICROS = 5_000_000;
 
     final NodeId id;
@@ -31,15 +31,18 @@ final class Member {
     private @Nullable Shell shell;
     private int lives;
     private boolean isDead;
-    /** Bits of its disk were flipped, and it does not know yet. */
+    /** Whether bits on its disk have been flipped. The member may not have noticed yet. */
     private boolean harmed;
-    /** Opening its log found it out. */
+    /** Whether opening the log revealed that corruption had lost flushed entries. */
     private boolean foundHarm;
-    /** The end of its log when it ended last, if it may have lost some of that: it is whole when it is as far again. */
+    /**
+     * The end of its log at the last crash, if unflushed entries may have been lost. The member is healthy again once
+     * it reaches this position.
+     */
     private LogPosition had = LogPosition.ZERO;
 
     private long bootsUntilMicros;
-    /** What was on its disks that were lost. */
+    /** The entries that were on its lost disks. */
     private final Set<Entry> lost = new HashSet<>();
 
     Member(NodeId id, World world, Machine machine, SplittableRandom random) {
@@ -68,26 +71,27 @@ final class Member {
             @Override
             public void lost(int forced, int found) {
                 world.checks.check(
-                        harmed, Property.DISK_KEEPS, "%s had forced %s entries and finds %s", id, forced, found);
+                        harmed, Property.DISK_KEEPS, "%s flushed %s entries but recovered %s", id, forced, found);
                 world.counts.count(Fault.DAMAGE_BEYOND_DETECTION);
-                foundHarm = true; // it does not know; but going on would only show what that documented gap does
+                // the member cannot detect this; continuing would only exercise that documented limitation
+                foundHarm = true;
             }
 
             @Override
             public void forgotten(List<Entry> entries) {
                 world.counts.count(Fault.UNFORCED_LOST);
-                world.trace.befell(id, "has lost what it had not forced: " + entries.size() + " entries");
+                world.trace.befell(id, "lost " + entries.size() + " unflushed entries");
                 lost.addAll(entries);
             }
         });
     }
 
-    /** The running member; null while it is down. */
+    /** Returns the running shell, or null while the member is down. */
     @Nullable Shell shell() {
         return shell;
     }
 
-    /** How often it was started. */
+    /** Returns how many times the member has been started. */
     int lives() {
         return lives;
     }
@@ -100,7 +104,7 @@ final class Member {
         harmed = true;
     }
 
-    /** Whether it has all that it ever promised, and will know so whenever it starts. */
+    /** Returns whether the member has all of its votes and acknowledged entries, and is not recovering. */
     boolean isWhole() {
         return !harmed && !journal.durable().recovering() && isAsFarAsItWas();
     }
@@ -132,7 +136,7 @@ final class Member {
         return HardState.recovering(term, vote, 1 + random.nextLong(Long.MAX_VALUE));
     }
 
-    /** All is gone, or only the log, or only the journal; what is new is empty when the member starts again. */
+    /** Loses the log, the journal or both, and restarts the member. */
     void loseDisk() {
         end("loses its disk");
         disk.kill();
@@ -143,7 +147,7 @@ final class Member {
         }
     }
 
-    /** All is gone, with everything else on that disk. */
+    /** Loses both the log and the journal, because the broker's whole disk is gone. */
     void loseWholeDisk() {
         end("loses its disk");
         disk.kill();
@@ -151,14 +155,14 @@ final class Member {
         beginAnew(anew(0, Optional.empty()));
     }
 
-    /** Nobody needs it here any more: the log is deleted, and the journal keeps what was promised. */
+    /** Deletes the log of a replica that is no longer needed. The journal keeps the term and the vote. */
     void delete() {
         end("is deleted");
         disk.kill();
         rebuildFromJournal();
     }
 
-    /** Without its log, and perhaps without its journal. */
+    /** Restarts the member without its log, and possibly without its journal. */
     private void rebuild() {
         if (random.nextBoolean()) {
             loseLog();
@@ -179,17 +183,17 @@ final class Member {
         disk.wipe();
     }
 
-    /** The group lets it give up its log, which is damaged. */
+    /** Discards the corrupt log after the group has approved it. */
     void beginAnew() {
         world.counts.count(Fault.REPAIRED);
-        end("sets its log aside");
+        end("discards its corrupt log");
         disk.kill();
         rebuildFromJournal();
     }
 
     private void beginAnew(HardState state) {
         world.counts.count(Fault.REBUILT);
-        harmed &= disk.lastTerm() > 0; // flipped bits are gone with the log
+        harmed &= disk.lastTerm() > 0; // the flipped bits disappear with the log
         foundHarm = false;
         journal.replace(world.conduct.rebuilt(state));
         world.checks.diskLost(id);
@@ -239,17 +243,21 @@ final class Member {
         }
     }
 
-    /** For good. */
+    /** Stops the member permanently. */
     void die() {
         isDead = true;
         crash(true);
     }
 
-    /** @param power whether what was not forced is subject to chance */
+    /**
+     * Crashes the member and schedules its restart.
+     *
+     * @param power whether unflushed data may be lost
+     */
     void crash(boolean power) {
         boolean losesRecords = world.conduct.forcedAfterMicros() > 0;
         if (losesRecords && !world.membershipChanges.mayHarm(this)) {
-            return; // decision 013 promises nothing then
+            return; // decision 013 gives no guarantee in this case
         }
         LogPosition end = endOfLog();
         if (stop(power)) {
@@ -263,7 +271,7 @@ final class Member {
         }
     }
 
-    /** The same without a restart; whether it ran. */
+    /** Crashes the member without a restart, and returns whether it was running. */
     boolean stop(boolean power) {
         if (!end(power ? "loses power" : "is killed")) {
             return false;
@@ -291,13 +299,13 @@ final class Member {
         return true;
     }
 
-    /** A change of the disk has failed, so that the replica stops; or the power went in the middle of it. */
+    /** Stops the replica after a disk operation has failed or was interrupted by a power failure. */
     void diskFailed(Exception failure) {
         boolean halted = disk.storage().isHalted();
         if (!halted) {
             world.counts.count(Fault.DISK_ERROR_STOPPED_A_MEMBER);
         }
-        if (end(halted ? "loses power in the middle of a disk operation" : "stops: " + failure.getMessage())) {
+        if (end(halted ? "loses power during a disk operation" : "stops: " + failure.getMessage())) {
             endOfDisk();
             restartLater();
         }
@@ -314,17 +322,17 @@ final class Member {
         }
     }
 
-    /** Somebody who reads the log has met it. */
+    /** Records that a read has detected corruption. */
     void foundDamage(LogCorruptedException damage) {
-        world.checks.check(harmed, Property.DISK_KEEPS, "%s: %s, which nobody has damaged", id, damage);
+        world.checks.check(harmed, Property.DISK_KEEPS, "%s: %s, but no corruption was injected", id, damage);
         world.counts.count(Fault.DAMAGE_DETECTED);
         world.trace.befell(id, "cannot read its log: " + damage.getMessage());
     }
 
-    /** What was synced is not what was written: it must begin anew, for it cannot know what it has promised. */
+    /** Rebuilds the member because its log is corrupt at startup, so it cannot know what it has acknowledged. */
     private void refuseLog(LogCorruptedException damage) {
         foundDamage(damage);
-        end("is out");
+        end("stops with a corrupt log");
         disk.kill();
         rebuild();
     }

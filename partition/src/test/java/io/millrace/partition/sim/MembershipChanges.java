@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /**
- * Who may be added, promoted, demoted, removed, and harmed. So much that there could never be a leader again is not done:
- * a group of whose voters a majority has lost their disks is lost, and safe, and shows nothing more.
+ * Generates membership changes and limits disk faults, so that the group can always elect a leader again. A group in
+ * which a majority of the voters has lost its disks stays safe but is unavailable forever, and tests nothing further.
  */
 final class MembershipChanges {
     private final World world;
@@ -25,7 +25,7 @@ final class MembershipChanges {
         this.random = random;
     }
 
-    /** Asks one who may believe to lead, for something that may make sense. */
+    /** Requests a random plausible change from a member that may be the leader. */
     void ask(Shell shell) {
         Membership present = shell.core().membership();
         List<NodeId> all = new ArrayList<>(world.members.keySet());
@@ -41,7 +41,10 @@ final class MembershipChanges {
         shell.deliver(new Input.ChangeMembership(change));
     }
 
-    /** Asked when it would be begun: nobody loses a healthy voter while another one is harmed, nor gets a harmed one. */
+    /**
+     * Returns whether a change may start now. A group must not lose a healthy voter while another member is unhealthy,
+     * or gain an unhealthy one.
+     */
     boolean mayBegin(MembershipChange change) {
         Member member = world.members.get(change.node());
         if (change instanceof AddLearner) {
@@ -53,17 +56,18 @@ final class MembershipChanges {
     }
 
     /**
-     * Whether, whatever configuration is in effect, and if its harmed learners are promoted, most voters are whole. Who comes
-     * back after it lost its disk is not until it votes again:
+     * Returns whether a healthy majority of voters remains if this member's disk fails. That must hold in every
+     * configuration that may be in effect, even if its unhealthy learners are promoted. A member that lost its disk
+     * counts as unhealthy until it is a voter again, because of this scenario:
      *
      * <pre>
-     *   1  2  3 returning  4  5 returning     voters are 1, 2 and 4; 4 leads, and makes 5 a voter: 1, 2, 4 and 5
-     *   2 has that entry; 5 has it not, but the first entry of 4's next term in its place
-     *   4 loses its disk                      2 needs three of four votes; 5 has the better log, refuses,
-     *                                         and does not stand for election, being no voter by its own log
+     * members 1, 2, 4; returning 3, 5   leader 4 promotes 5, so the voters are 1, 2, 4 and 5
+     *                                   2 has that entry; 5 instead has the first entry of 4's next term
+     * 4 loses its disk                  2 needs three of four votes; 5 has the better log and refuses,
+     *                                   but does not campaign because its own log says it is not a voter
      * </pre>
      *
-     * Three lost disks are then too many for five, although never more than one of the voters had lost its own.
+     * <p>Three lost disks are then too many for five members, although at most one voter had lost its disk at any time.
      */
     boolean mayHarm(Member harmed) {
         return world.checks.possibleConfigurations().allMatch(configuration -> {

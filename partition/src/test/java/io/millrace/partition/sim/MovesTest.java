@@ -7,8 +7,8 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Groups whose members are to be others again and again, while the network and the processes fail: all that is promised holds, and in the
- * end the members are who they shall be ({@link Input.Target}).
+ * Simulates repeated reassignments ({@link Input.Target}) under network and process faults. All properties must hold,
+ * and each group must finally reach its target members.
  */
 class MovesTest {
     private static final long SEEDS = 100;
@@ -16,7 +16,7 @@ class MovesTest {
     private static final int THREADS = 2;
 
     @Test
-    void groupsGetWhereTheyShallBe() throws InterruptedException {
+    void groupsReachTheirTargetMembers() throws InterruptedException {
         Simulation simulation = new Simulation(
                 seed -> new SimulatedCluster(
                         Scenario.ofSeed(seed).moving(), Conduct.CORRECT, Set.of(), StateMachine::ofPartition),

@@ -14,14 +14,14 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
 /**
- * The simulator finds mistakes in the code that it is there to test: each bug is a line of the real core, log or state
- * changed to what somebody might well have written. {@code docs/simulation.md} has the table.
+ * Mutation tests for the simulator. Each mutant changes a few lines of the real core, log or state to a plausible
+ * mistake, which the simulator must detect.
  */
 @Tag("slow")
 class MutatedCoreTest {
     private static final int STEPS = 4_000;
 
-    /** The bug counts as found only within so many. */
+    /** A mutant counts as detected only within this many seeds. */
     private static final int SEEDS = Integer.getInteger("millrace.sim.bugs.seeds", 1_000);
 
     private static final String CORE = "io.millrace.partition.raft.RaftCore";
@@ -40,7 +40,11 @@ class MutatedCoreTest {
     private static final String CACHE = "io.millrace.partition.replica.CachedLog";
     private static final String OFFSETS = "io.millrace.partition.state.PartitionOffsets";
 
-    /** @param likelySeed see {@link BugHunt#seeds} */
+    /**
+     * A named set of source patches.
+     *
+     * @param likelySeed see {@link BugHunt#seeds}
+     */
     record Mutant(String name, List<Patch> patches, long likelySeed) {
         Mutant(String name, List<Patch> patches) {
             this(name, patches, 1);
@@ -50,7 +54,7 @@ class MutatedCoreTest {
             return new Mutant(name, patches, seed);
         }
 
-        /** In the class last named, one text for another; again and again. */
+        /** Creates a mutant of one class from alternating original and replacement texts. */
         static Mutant of(String name, String className, String... originalsAndReplacements) {
             List<Patch> patches = new ArrayList<>();
             for (int i = 0; i < originalsAndReplacements.length; i += 2) {
@@ -91,14 +95,14 @@ class MutatedCoreTest {
                     ELECTION,
                     "&& response.term() == state.term() && response.granted()",
                     "&& response.granted()"),
-            Mutant.of("half of the voters are a majority", QUORUM, "count > of.size() / 2", "count >= of.size() / 2.0"),
+            Mutant.of("half of the voters count as a majority", QUORUM, "count > of.size() / 2", "count >= of.size() / 2.0"),
             Mutant.of(
-                    "entries count as committed that half of the voters have",
+                    "entries are committed by half of the voters",
                     QUORUM,
                     "values[(values.length - 1) / 2]",
                     "values[values.length / 2]"),
             Mutant.of(
-                    "an old term's entry is committed by counting",
+                    "an entry of an earlier term is committed by counting replicas",
                     LEADER,
                     "&& log.terms().termAt(quorumIndex) == state.term()",
                     ""),
@@ -120,24 +124,24 @@ class MutatedCoreTest {
                     "(log.durableIndex())",
                     "(log.lastIndex())"),
             Mutant.of(
-                    "a conflicting entry stays",
+                    "a conflicting entry is not truncated",
                     MEMBER_LOG,
                     "truncateFrom(entry.index(), out);",
                     "continue;"),
             Mutant.of(
-                    "a batch that is resent after a newer one cuts the newer one off",
+                    "a resent batch truncates a newer one",
                     MEMBER_LOG,
                     "if (terms.termAt(entry.index()) == entry.term()) {",
                     "if (entry.index() < entries.get(entries.size() - 1).index() - 1000) {",
                     "check(index > verifiedIndex,",
                     "check(true,"),
             Mutant.of(
-                    "a follower commits what its log has beyond the leader's message",
+                    "a follower commits entries beyond the leader's message",
                     FOLLOWER,
                     "Math.min(request.commitIndex(), log.verifiedIndex())",
                     "Math.min(request.commitIndex(), log.lastIndex())"),
             new Mutant(
-                    "what agreed with an earlier leader counts as agreeing with this one",
+                    "the verified index is not reset when the leader changes",
                     List.of(
                             new Patch(
                                     STATE, "log.nothingVerified();", ""),
@@ -148,12 +152,12 @@ class MutatedCoreTest {
                     "leadership.hasLostQuorum(nowMillis)",
                     "leadership.hasLostQuorum(nowMillis) && nowMillis < 0"),
             Mutant.of(
-                    "a heartbeat is answered only when the disk has everything",
+                    "a heartbeat is acknowledged only when the whole log is durable",
                     FOLLOWER,
                     "request.entries().isEmpty() || log.durableIndex()",
                     "log.durableIndex()"),
             Mutant.of(
-                    "the window of what is on its way has no limit",
+                    "the in-flight window is unlimited",
                     PROGRESS,
                     ": inflight.size() < settings.inflightMessagesMax() && inflightBytes < settings.inflightBytesMax();",
                     ": true;"),
@@ -166,46 +170,46 @@ class MutatedCoreTest {
                     "private java.util.Set<NodeId> withSelf() { var all = others(membership); all.add(self);"
                             + " return all; } private long matchIndexOf("),
             Mutant.of(
-                    "the log's cut does not reach the disk before it is reported",
+                    "a truncation is not flushed before it is reported",
                     LOG,
                     "writer.cutAtEnd(); writer.force(); if (promised)",
                     "writer.cutAtEnd(); if (promised)"),
             Mutant.of(
-                    "a full segment is not forced before the next one begins",
+                    "a full segment is not flushed before the next one is created",
                     LOG,
                     "writer.cutAtEnd(); writer.force(); durableIndex = full",
                     "writer.cutAtEnd(); durableIndex = full"),
             Mutant.of(
-                            "truncating what was promised leaves no note of the intention",
+                            "durable entries are truncated without an intent file",
                             LOG,
                             "boolean promised = index <= durableIndex;",
                             "boolean promised = false;")
                     .lastFoundIn(69),
             Mutant.of(
-                    "a new segment's name is not forced",
+                    "the directory is not synced after creating a segment",
                     RECOVERY,
                     "file.force(); storage.syncDirectory(); return new SegmentWriter",
                     "file.force(); return new SegmentWriter"),
             Mutant.of(
-                    "recovery trusts what it reads back after a failed fsync",
+                    "recovery trusts the page cache after a failed fsync",
                     RECOVERY,
                     "if (provenDurable < segment.last().index()) {",
                     "if (provenDurable < 0) {"),
             Mutant.of(
-                            "recovery leaves a torn tail behind the last good frame",
+                            "recovery leaves a torn tail after the last valid frame",
                             RECOVERY,
                             "writer.cutAtEnd(); changed = true;",
                             "changed = true;")
                     .lastFoundIn(160),
             new Mutant(
-                    "a snapshot drops a committed tail: it takes the place of a log that has its position",
+                    "a snapshot replaces a log that contains its position, dropping a committed tail",
                     List.of(
                             new Patch(
                                     SNAPSHOTS, "if (log.agreesAt(position)) {",
                                     "if (request.offset() < 0) {"),
                             new Patch(MEMBER_LOG, "check(!agreesAt(position),", "check(true,"))),
             new Mutant(
-                    "a log is trimmed beyond what is committed",
+                    "the log prefix is truncated beyond the commit index",
                     List.of(
                             new Patch(
                                     MEMBER_LOG,
@@ -218,56 +222,56 @@ class MutatedCoreTest {
                     "durableIndex = 0; epoch++;",
                     "durableIndex = position.index(); epoch++;"),
             Mutant.of(
-                            "the old log's disk speaks for a snapshot",
+                            "the durable index of the old log is applied to a snapshot",
                             MEMBER_LOG,
                             "durableIndex = 0; epoch++;",
                             "durableIndex = Math.min(durableIndex, position.index());")
                     .lastFoundIn(225),
             Mutant.of(
-                            "what a snapshot says of the members is not heard",
+                            "the configuration in a snapshot is ignored",
                             MEMBER_LOG,
                             "configurations.restartAt(snapshot.configuration());",
                             "")
                     .lastFoundIn(174),
             Mutant.of(
-                    "a snapshot is made of all but the last entry before it",
+                    "a snapshot omits its last entry",
                     FOLD,
                     "stateMachine.apply(entry);",
                     "if (entry.index() < position.index()) { stateMachine.apply(entry); }"),
             Mutant.of(
-                    "a snapshot forgets the one before",
+                    "a snapshot omits the configuration of the previous snapshot",
                     FOLD,
                     "configuration = start.configuration();",
                     ""),
             Mutant.of(
-                    "segments go before the snapshot that stands for them is on disk",
+                    "segments are deleted before their snapshot is on disk",
                     LOG,
                     "SnapshotFile.write(storage, snapshot); publish",
                     "publish"),
             Mutant.of(
-                            "recovery drops segments for a snapshot that can only be read",
+                            "recovery deletes segments for a snapshot that is not durable",
                             RECOVERY,
                             "SnapshotFile.rewrite(storage, SnapshotFile.nameOf(headers.get(start).previous()));",
                             "")
                     .lastFoundIn(192),
             Mutant.of(
-                    "nothing is sent to who needs what was trimmed",
+                    "no snapshot is sent to a follower that needs deleted entries",
                     LEADERSHIP,
                     "sendSnapshot(peer, progress, out);",
                     ""),
             Mutant.of(
-                            "a piece of a snapshot that is lost is never sent again",
+                            "a lost snapshot chunk is never resent",
                             PROGRESS,
                             "snapshotUnanswered = nowMillis - lastHeardMillis > settings.electionTimeoutMillisMin();",
                             "")
                     .lastFoundIn(57),
             Mutant.of(
-                    "reads go to the files for what is not there yet",
+                    "unwritten entries are not pinned in the cache",
                     CACHE,
                     "cache.keepFrom(index + 1);",
                     ""),
             Mutant.of(
-                    "a cut leaves the offset counter where it was",
+                    "a truncation does not rewind the next offset",
                     OFFSETS,
                     "marks.getLast().index() >= fromIndex",
                     "marks.getLast().index() > fromIndex"));
@@ -283,11 +287,11 @@ class MutatedCoreTest {
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("MUTANTS")
-    void isFound(Mutant mutant) throws IOException, ReflectiveOperationException {
+    void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         ClassLoader mutated = MutatedSources.with(mutant.patches());
         Method hunt = mutated.loadClass(BugHunt.class.getName()).getMethod("hunt", long.class, long.class, long.class);
         Object found = hunt.invoke(null, mutant.likelySeed(), SEEDS, STEPS);
         System.out.printf("%s: %s%n", mutant, found);
-        assertThat(found).as("what finds it within %s seeds", SEEDS).isNotNull();
+        assertThat(found).as("the violation found within %s seeds", SEEDS).isNotNull();
     }
 }

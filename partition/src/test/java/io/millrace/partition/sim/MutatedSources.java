@@ -24,17 +24,21 @@ import javax.tools.ToolProvider;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Loads this module, and the controller's, anew with a few lines of production code changed: the sources are patched in memory and
- * compiled there, so that no seam for bugs is in the code that ships.
+ * A class loader that reloads the partition and controller modules with patched production code. The sources are
+ * patched and compiled in memory, so the shipped code needs no hooks for planting bugs.
  */
 public final class MutatedSources extends ClassLoader {
     private static final List<String> OURS = List.of("io.millrace.partition.", "io.millrace.controller.");
-    /** As seen from the directory of any module. */
+    /** The module directories, which are siblings of the working directory. */
     private static final List<String> MODULES = List.of("partition", "controller");
 
-    /** One change of one file. */
+    /** One text replacement in one source file. */
     public record Patch(String className, String original, String replacement) {
-        /** @throws IllegalStateException unless the original is there exactly once */
+        /**
+         * Applies the patch.
+         *
+         * @throws IllegalStateException unless the original text occurs exactly once
+         */
         String applyTo(String source) {
             List<MatchResult> matches = tokensOf(original).matcher(source).results().toList();
             if (matches.size() != 1) {
@@ -62,7 +66,11 @@ public final class MutatedSources extends ClassLoader {
         this.mutated = mutated;
     }
 
-    /** @throws IllegalStateException if a patch does not fit or the result does not compile */
+    /**
+     * Patches and compiles the sources.
+     *
+     * @throws IllegalStateException if a patch does not apply or the result does not compile
+     */
     public static MutatedSources with(List<Patch> patches) throws IOException {
         return new MutatedSources(compile(patchedSources(patches)));
     }
@@ -132,7 +140,7 @@ public final class MutatedSources extends ClassLoader {
         return classes;
     }
 
-    /** Ours are loaded here, all of them: those that are changed and those that must see the changed ones. */
+    /** Loads all classes of the two modules itself, so that unchanged classes link against the patched ones. */
     @Override
     protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
         if (OURS.stream().noneMatch(name::startsWith)) {

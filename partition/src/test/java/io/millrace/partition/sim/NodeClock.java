@@ -1,8 +1,8 @@
 package io.millrace.partition.sim;
 
 /**
- * The monotonic clock of one machine. It never goes back; but it may run faster or slower than others, jump forward, and
- * stand still while the machine is suspended.
+ * The monotonic clock of one machine. It never goes backwards, but it can run fast or slow, jump forward, and stop
+ * while the machine is suspended.
  */
 final class NodeClock {
     private static final int PER_MILLE = 1_000;
@@ -10,7 +10,7 @@ final class NodeClock {
     private final Timeline timeline;
     private long sinceMicros;
     private long shownMicros;
-    /** 1,000: as the world's time. */
+    /** The rate relative to simulation time. 1,000 is the same speed. */
     private int ratePerMille = PER_MILLE;
 
     private boolean standing;
@@ -27,7 +27,7 @@ final class NodeClock {
         return standing ? shownMicros : shownMicros + (timeline.nowMicros() - sinceMicros) * ratePerMille / PER_MILLE;
     }
 
-    /** When, in the world's time, this clock will show so much, if nothing happens to it. */
+    /** Returns the simulation time at which this clock will show the given value, at its current rate. */
     long worldMicrosAt(long millis) {
         long left = Math.max(0, millis * 1_000 - nowMicros());
         return timeline.nowMicros() + (left * PER_MILLE + ratePerMille - 1) / ratePerMille;

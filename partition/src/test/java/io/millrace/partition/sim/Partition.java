@@ -24,12 +24,13 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One life of a partition around its {@link Shell}: what {@code PartitionActor} does with Raft's events, requests and
- * fetches, around the very {@link PartitionOffsets} and log; and, as the metadata's replica does, a {@link StateMachine}
- * that reads from the log what is committed. It has a mailbox of its own, so it may be behind the Raft member.
+ * The simulated partition for one run of a {@link Shell}. Like {@code PartitionActor}, it handles Raft events, produce
+ * requests and fetches, using the real {@link PartitionOffsets} and log. Like the metadata replica, it also applies
+ * committed entries from the log to a {@link StateMachine}. It has its own mailbox, so it can lag behind the Raft
+ * member.
  */
 final class Partition {
-    /** Values that a client wants appended. */
+    /** A client's request to append values. */
     record Produce(long firstValue, int records, Payload batches) {}
 
     private static final class Proposal {
@@ -37,7 +38,7 @@ final class Partition {
         final long term;
         final Produce request;
         final long baseOffset;
-        long index; // 0: not appended yet
+        long index; // 0 until it is appended
 
         Proposal(long id, long term, Produce request, long baseOffset) {
             this.id = id;
@@ -47,10 +48,10 @@ final class Partition {
         }
     }
 
-    /** What a client asks that wants to know the end of the log. */
+    /** A client's linearizable read of the end offset. */
     private static final class EndRead {
         final long floor;
-        long index = Long.MAX_VALUE; // to be applied before the answer
+        long index = Long.MAX_VALUE; // the index that must be applied before responding
 
         EndRead(long floor) {
             this.floor = floor;
@@ -75,7 +76,7 @@ final class Partition {
 
     private final ArrayDeque<RaftEvent> deferred = new ArrayDeque<>();
     private boolean baseAsked;
-    /** By snapshots. */
+    /** The number of times a snapshot has replaced the log. */
     private int logsReplaced;
 
     private final ArrayDeque<Produce> waiting = new ArrayDeque<>();
@@ -88,14 +89,14 @@ final class Partition {
     private boolean serving;
     private long nextOffset;
 
-    /** By number. */
+    /** The pending reads by id. */
     private final TreeMap<Long, EndRead> endReads = new TreeMap<>();
 
     private long endReadsAsked;
     private long endReadsAnswered;
 
     private boolean readsThrough;
-    /** By {@link #readThrough}. */
+    /** The offset that {@link #readThrough} has reached. */
     private long readTo;
 
     private long applyUpTo;
@@ -125,12 +126,12 @@ final class Partition {
         world.checks.applied(shell.id(), stateMachine);
     }
 
-    // --------------------------------------------------------------------------------------------------------- mailbox
+    // Mailbox
 
     void tell(RaftEvent event) {
         tell(() -> {
             if (event instanceof RaftEvent.SnapshotInstalled) {
-                // Nothing that was said of the log before concerns the one that there is now.
+                // Queued events about the old log do not apply to the new one.
                 deferred.removeIf(earlier -> earlier instanceof RaftEvent.Appended
                         || earlier instanceof RaftEvent.Truncated
                         || earlier instanceof RaftEvent.Committed);
@@ -166,7 +167,7 @@ final class Partition {
         taking = false;
     }
 
-    /** Nothing is found of a log that a snapshot has replaced meanwhile. */
+    /** Runs the callback when the read completes, unless a snapshot has replaced the log in the meantime. */
     private <T> void whenRead(CompletionStage<T> reading, java.util.function.Consumer<T> found) {
         whenRead(reading, () -> true, found);
     }
@@ -183,7 +184,7 @@ final class Partition {
         }));
     }
 
-    // ------------------------------------------------------------------------------------------------- what Raft says
+    // Raft events
 
     private void takeUp() {
         while (!baseAsked && !deferred.isEmpty()) {
@@ -284,7 +285,7 @@ final class Partition {
         ownFirstIndex = change.lastIndex();
         serving = false;
         if (world.conduct.abandonsWhenDeposed()) {
-            inflight.removeIf(proposal -> proposal.index > 0); // their clients hear that nobody knows
+            inflight.removeIf(proposal -> proposal.index > 0); // their outcome is unknown
         }
         waiting.clear();
         if (role == Role.LEADER && !world.conduct.servesOnlyAfterOwnEntry()) {
@@ -301,7 +302,7 @@ final class Partition {
         });
     }
 
-    // ------------------------------------------------------------------------------------------- what clients ask
+    // Client requests
 
     boolean isServing() {
         return serving;
@@ -341,7 +342,7 @@ final class Partition {
         world.checks.acknowledgedUpTo(proposal.baseOffset + proposal.request.records(), proposal.term);
     }
 
-    /** Reads from some offset on that exists, if this member serves. */
+    /** Fetches from a random existing offset, if this member is serving. */
     void fetch() {
         tell(() -> {
             long start = log.startOffset();
@@ -358,10 +359,10 @@ final class Partition {
         });
     }
 
-    /** Reads, piece by piece, all records that there are; whether that has come to the end. */
+    /** Reads the next part of a scan over all records, and returns whether the scan has reached the end. */
     boolean readThrough() {
         if (serving) {
-            readTo = Math.max(readTo, log.startOffset()); // every record may have been trimmed
+            readTo = Math.max(readTo, log.startOffset()); // retention may have deleted all records
         }
         if (!readsThrough && readTo < offsets.highWatermark()) {
             readsThrough = true;
@@ -378,7 +379,7 @@ final class Partition {
         return serving && readTo >= offsets.highWatermark();
     }
 
-    /** It has applied some entries, and needs them no more. */
+    /** Requests truncation of a random prefix of the applied entries. */
     void trim() {
         tell(() -> {
             if (!baseAsked && stateMachine.appliedIndex() > 0) {
@@ -387,7 +388,7 @@ final class Partition {
         });
     }
 
-    /** Asks where the log ends now, at any member; every one may answer. */
+    /** Starts a linearizable read of the end offset, which any member may serve. */
     void readEnd() {
         EndRead read = new EndRead(world.history.floor());
         tell(() -> {
@@ -426,14 +427,14 @@ final class Partition {
             world.checks.check(
                     !slice.isEmpty(),
                     Property.READS_ARE_TRUE,
-                    "%s finds nothing at offset %s, which exists",
+                    "%s read nothing at existing offset %s",
                     shell.id(),
                     offset);
             slice.pieces().forEach(world.history::read);
         }
     }
 
-    // -------------------------------------------------------------------------------------------------------- applying
+    // Applying entries
 
     private void apply() {
         if (!applying && stateMachine.appliedIndex() < applyUpTo) {
@@ -441,7 +442,7 @@ final class Partition {
             whenRead(log.read(stateMachine.appliedIndex() + 1, applyUpTo, READ_BYTES_MAX), entries -> {
                 applying = false;
                 world.checks.check(
-                        !entries.isEmpty(), Property.READS_ARE_TRUE, "%s cannot read what is committed", shell.id());
+                        !entries.isEmpty(), Property.READS_ARE_TRUE, "%s cannot read committed entries", shell.id());
                 entries.forEach(entry -> world.checks.read(shell.id(), entry));
                 for (Entry entry : world.conduct.applied(entries)) {
                     stateMachine.apply(entry);
@@ -452,7 +453,7 @@ final class Partition {
         }
     }
 
-    // ---------------------------------------------------------------------------------------- for those who watch
+    // Accessors for checks
 
     StateMachine stateMachine() {
         return stateMachine;
@@ -476,6 +477,6 @@ final class Partition {
 
     @Nullable String overflow() {
         int most = Math.max(endReads.size(), Math.max(waiting.size(), inflight.size()));
-        return most > Math.max(WAITING_MAX, PROPOSALS_INFLIGHT_MAX) ? most + " requests wait" : null;
+        return most > Math.max(WAITING_MAX, PROPOSALS_INFLIGHT_MAX) ? most + " requests are pending" : null;
     }
 }

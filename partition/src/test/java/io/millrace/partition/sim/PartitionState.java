@@ -6,7 +6,7 @@ import io.millrace.partition.raft.Payload;
 import io.millrace.partition.replica.PartitionStateMachine;
 import java.nio.ByteBuffer;
 
-/** A partition's own state machine, and beside it a hash in which everything that was applied leaves a trace. */
+/** The real partition state machine, combined with a hash of all applied payloads. */
 final class PartitionState implements StateMachine {
     private final PartitionStateMachine producers = new PartitionStateMachine();
     private long appliedIndex;
@@ -47,7 +47,7 @@ final class PartitionState implements StateMachine {
         return appliedIndex;
     }
 
-    /** What producers have written is in the payloads, and compared with each snapshot. */
+    /** Returns the hash of the payloads. The producer state is derived from them, and is compared in every snapshot. */
     @Override
     public long hash() {
         return payloads;

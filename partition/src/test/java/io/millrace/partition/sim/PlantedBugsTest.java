@@ -29,15 +29,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
 /**
- * The simulator finds what it is there to find. Every bug is one that somebody has shipped. Each is hunted twice: with all
- * checks, and with only those that a user would notice, so that the checks of last resort are tried as well.
+ * Checks that the simulator detects bugs planted in the code around the core. All of them have occurred in real
+ * systems. Each is searched for twice: with all checks, and with only the user-visible properties, which exercises the
+ * checks of last resort.
  */
 @Tag("slow")
 class PlantedBugsTest {
     private static final int EVENTS = 4_000;
     private static final int SEEDS = Integer.getInteger("millrace.sim.bugs.seeds", 1_000);
 
-    /** Normally a hunt ends with the first seed that finds the bug. */
+    /** By default, a search stops at the first seed that detects the bug. */
     private static final boolean ALL_SEEDS = Boolean.getBoolean("millrace.sim.bugs.all");
 
     static final Set<Property> NOTICED_BY_NO_USER = EnumSet.of(
@@ -60,19 +61,22 @@ class PlantedBugsTest {
         }
     }
 
-    /** Two leaders of one term need three rare things at once: one in thousands of seeds. */
-    private static final String SEEN_FROM_INSIDE_ONLY = "a vote is forgotten in a crash";
+    /**
+     * Only internal checks detect this bug. Two leaders in one term need three rare events, which happens once in
+     * thousands of seeds.
+     */
+    private static final String SEEN_FROM_INSIDE_ONLY = "a vote is lost in a crash";
 
-    /** Ongaro's correction of 2015: a group of four, three leaders, and two changes, each at the right moment. */
+    /** Ongaro's correction of 2015. The bug needs a group of four, three leaders, and two precisely timed changes. */
     private static final String TWO_LEADERS_CHANGE =
             "a leader changes the membership before an entry of its term is committed";
 
-    /** Of the rarest; see {@link BugHunt#seeds}. */
+    /** The seeds that last exposed the rarest bugs; see {@link BugHunt#seeds}. */
     private static final Map<String, Integer> LIKELY_SEEDS =
-            Map.of(SEEN_FROM_INSIDE_ONLY, 102, "a lease is measured with a clock that stands still in a pause", 241);
+            Map.of(SEEN_FROM_INSIDE_ONLY, 102, "a lease is measured with a clock that stops during a pause", 241);
 
     static final List<PlantedBug> BUGS = List.of(
-            new PlantedBug("messages leave before the hard state is durable", new Conduct() {
+            new PlantedBug("messages are sent before the hard state is durable", new Conduct() {
                 @Override
                 boolean waitsForHardState() {
                     return false;
@@ -101,19 +105,19 @@ class PlantedBugsTest {
                     return false;
                 }
             }),
-            new PlantedBug("a cut does not reach the disk", new Conduct() {
+            new PlantedBug("a truncation is not applied to the disk", new Conduct() {
                 @Override
                 OptionalLong cut(OptionalLong truncateFrom) {
                     return OptionalLong.empty();
                 }
             }),
-            new PlantedBug("entries that were cut off are reported durable", new Conduct() {
+            new PlantedBug("truncated entries are reported durable", new Conduct() {
                 @Override
                 Input.Durable reported(Shell shell, Input.Durable durable) {
                     return new Input.Durable(shell.core().logEpoch(), durable.position());
                 }
             }),
-            new PlantedBug("a payload changes on its way, rarely", new Conduct() {
+            new PlantedBug("a payload is occasionally corrupted in transit", new Conduct() {
                 @Override
                 Message incoming(Shell shell, Message message) {
                     return message instanceof Message.AppendRequest append
@@ -122,19 +126,19 @@ class PlantedBugsTest {
                             : message;
                 }
             }),
-            new PlantedBug("a state machine applies what is not committed", new Conduct() {
+            new PlantedBug("a state machine applies uncommitted entries", new Conduct() {
                 @Override
                 long applyUpTo(long commitIndex, long lastIndex) {
                     return lastIndex;
                 }
             }),
-            new PlantedBug("a client hears of success once the leader has its entry", new Conduct() {
+            new PlantedBug("a client is acknowledged when the leader appends its entry", new Conduct() {
                 @Override
                 boolean acknowledgesWhenAppended() {
                     return true;
                 }
             }),
-            new PlantedBug("a client hears of success once its index is committed, by whomever", new Conduct() {
+            new PlantedBug("a client is acknowledged when its index is committed, even by another leader", new Conduct() {
                 @Override
                 boolean abandonsWhenDeposed() {
                     return false;
@@ -146,7 +150,7 @@ class PlantedBugsTest {
                     return false;
                 }
             }),
-            new PlantedBug("offsets go on from what is committed, not from the end of the log", new Conduct() {
+            new PlantedBug("offsets continue from the high watermark instead of the log end", new Conduct() {
                 @Override
                 long firstOffset(long logEndOffset, long highWatermark) {
                     return highWatermark;
@@ -170,13 +174,13 @@ class PlantedBugsTest {
                     return applied;
                 }
             }),
-            new PlantedBug("entries that were read late are sent by who leads no longer", new Conduct() {
+            new PlantedBug("a deposed leader sends entries from a delayed read", new Conduct() {
                 @Override
                 boolean maySend(boolean leadsInTermOfRead) {
                     return true;
                 }
             }),
-            new PlantedBug("a vote is given whatever the candidate's log", new Conduct() {
+            new PlantedBug("a vote is granted regardless of the candidate's log", new Conduct() {
                 @Override
                 Message incoming(Shell shell, Message message) {
                     LogPosition best = new LogPosition(Long.MAX_VALUE, Long.MAX_VALUE);
@@ -188,7 +192,7 @@ class PlantedBugsTest {
                     return message;
                 }
             }),
-            new PlantedBug("entries are appended whatever is before them", new Conduct() {
+            new PlantedBug("entries are appended without the log matching check", new Conduct() {
                 @Override
                 Message incoming(Shell shell, Message message) {
                     return message instanceof Message.AppendRequest append
@@ -200,7 +204,7 @@ class PlantedBugsTest {
                             : message;
                 }
             }),
-            new PlantedBug("a follower claims all of its log, not only what agrees with the leader's", new Conduct() {
+            new PlantedBug("a follower acknowledges its whole log instead of the verified part", new Conduct() {
                 @Override
                 Message outgoing(Shell shell, Message message) {
                     return message instanceof Message.AppendAccepted accepted
@@ -233,7 +237,7 @@ class PlantedBugsTest {
                     return message;
                 }
             }),
-            new PlantedBug("a member that lost its disk votes at once", new Conduct() {
+            new PlantedBug("a member that lost its disk votes immediately", new Conduct() {
                 @Override
                 HardState rebuilt(HardState anew) {
                     return new HardState(anew.term(), anew.vote(), anew.incarnation(), false, List.of());
@@ -252,31 +256,31 @@ class PlantedBugsTest {
                     return PlantedRules.changingTooEarly(self, atStart, settings, hardState, log, random, nowMillis);
                 }
             }),
-            new PlantedBug("nobody is told that an append was rejected", new Conduct() {
+            new PlantedBug("append rejections are never sent", new Conduct() {
                 @Override
                 boolean sends(Message message) {
                     return !(message instanceof Message.AppendRejected);
                 }
             }),
-            new PlantedBug("a leader lets read without asking whether it still leads", new Conduct() {
+            new PlantedBug("a leader serves reads without confirming its leadership", new Conduct() {
                 @Override
                 boolean confirmsLeadership() {
                     return false;
                 }
             }),
-            new PlantedBug("a lease is measured with a clock that stands still in a pause", new Conduct() {
+            new PlantedBug("a lease is measured with a clock that stops during a pause", new Conduct() {
                 @Override
                 boolean clockCountsPauses() {
                     return false;
                 }
             }),
-            new PlantedBug("who sleeps is not told that its leader is gone", new Conduct() {
+            new PlantedBug("a quiesced follower is not notified that its leader is gone", new Conduct() {
                 @Override
                 boolean detectsFailures() {
                     return false;
                 }
             }),
-            new PlantedBug("nobody hears the answer to a pre-vote", new Conduct() {
+            new PlantedBug("pre-vote responses are never sent", new Conduct() {
                 @Override
                 boolean sends(Message message) {
                     return !(message instanceof Message.PreVoteResponse);
@@ -309,17 +313,17 @@ class PlantedBugsTest {
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("BUGS")
-    void isFoundByTheChecksOfEveryStep(PlantedBug bug) {
+    void bugIsDetectedWithAllChecks(PlantedBug bug) {
         assertThat(hunt(bug, Set.of()))
-                .as("what found it within %s seeds", SEEDS)
+                .as("the violations found within %s seeds", SEEDS)
                 .isNotEmpty();
     }
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("NOTICEABLE_BUGS")
-    void isFoundByWhatUsersWouldNotice(PlantedBug bug) {
+    void bugIsDetectedWithUserVisibleChecksOnly(PlantedBug bug) {
         assertThat(hunt(bug, NOTICED_BY_NO_USER))
-                .as("what found it within %s seeds", SEEDS)
+                .as("the violations found within %s seeds", SEEDS)
                 .isNotEmpty();
     }
 
@@ -336,7 +340,7 @@ class PlantedBugsTest {
                 }
             }
         }
-        String by = unchecked.isEmpty() ? "" : ", by what users would notice";
+        String by = unchecked.isEmpty() ? "" : ", with user-visible checks only";
         System.out.printf("%s%s: %s, last in seed %d%n", bug, by, found, last);
         return found;
     }

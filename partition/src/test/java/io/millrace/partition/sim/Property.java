@@ -1,65 +1,77 @@
 package io.millrace.partition.sim;
 
-/** What must hold. The first group is what users rely on; the second is what the proofs rest on, and found sooner. */
+/**
+ * The properties that the simulator checks. The first group is visible to users. The second group consists of the
+ * invariants that the proofs rely on, whose violations are detected sooner.
+ */
 public enum Property {
-    /** At most one leader a term, in all of history. */
+    /** Each term has at most one leader. */
     ELECTION_SAFETY,
-    /** Two logs with an entry of the same index and term agree on it and on everything before it. */
+    /** If two logs have an entry with the same index and term, they are identical up to that entry. */
     LOG_MATCHING,
     /** A new leader has every entry that was committed in an earlier term. */
     LEADER_COMPLETENESS,
-    /** Committed entries never change, and none is committed twice. */
+    /** Committed entries never change, and no value is committed twice. */
     COMMITTED_STAYS,
-    /** Whoever applied up to an index has applied the same. */
+    /** All members that have applied the log up to an index have the same state. */
     STATE_MACHINE_SAFETY,
-    /** A record that was acknowledged is committed at its offset. */
+    /** An acknowledged record is committed at its offset. */
     ACKNOWLEDGED_STAYS,
-    /** A leader that serves has everything that was acknowledged in earlier terms within what it serves. */
+    /** A serving leader's high watermark covers everything that was acknowledged in earlier terms. */
     ACKNOWLEDGED_IS_READABLE,
-    /** Committed records have the offsets from 0, each once, without gaps: an offset is never used again. */
+    /** Committed records have consecutive offsets starting at 0, and no offset is reused. */
     OFFSETS_ARE_DENSE,
-    /** What a read of the log returns is what was written, and what a client reads is committed there. */
+    /** Log reads return what was written, and clients read only committed records at their offsets. */
     READS_ARE_TRUE,
-    /** A snapshot stands for the entries up to its position, which are committed, and takes the place of no log that has it. */
+    /**
+     * A snapshot matches the committed entries up to its position, and never replaces a log that contains that
+     * position.
+     */
     SNAPSHOTS_ARE_TRUE,
-    /** Appends and reads are as if each happened in one instant between its question and its answer. */
+    /** Each append and read appears to take effect atomically between its request and its response. */
     LINEARIZABLE,
-    /** After the faults end, a leader emerges, proposals are committed and all logs become equal, in bounded time. */
+    /**
+     * Within a bounded time after the faults end, a leader is elected, proposals are committed, and all logs become
+     * equal.
+     */
     LIVENESS,
 
-    /** What a controller proposes changes nothing once another one has taken over. */
+    /** A controller's proposals have no effect once another controller has taken over. */
     CONTROLLERS_IN_TURN,
-    /** No two replicas of a partition are on one broker, nor shall be. */
+    /** No two current or target replicas of a partition are on the same broker. */
     REPLICAS_ARE_APART,
-    /** A broker deletes no replica that has a vote in its group. */
+    /** A broker never deletes a replica that is a voter in its group. */
     VOTERS_ARE_KEPT,
 
-    /** The term on disk never goes back. */
+    /** The persisted term never decreases. */
     TERM_RISES,
-    /** Nobody votes for two candidates in one term, crashes or not. */
+    /** No member votes for two candidates in one term, even across crashes. */
     ONE_VOTE_A_TERM,
-    /** Who leads has the votes of a majority, and each of them is on its voter's disk. */
+    /** A leader has the votes of a majority, and each vote is on its voter's disk. */
     ELECTED_BY_MAJORITY,
-    /** Who leads and hears of no majority for two election timeouts does not lead any more. */
+    /** A leader steps down if no majority responds for two election timeouts. */
     LEADER_HEARS_MAJORITY,
-    /** Where nothing is wrong but that disks are slow, whoever leads goes on to, unless it hands over. */
+    /** If slow disks are the only fault, the leader changes only through a leadership transfer. */
     SLOW_DISKS_DEPOSE_NOBODY,
-    /** Leaders count who has an entry for entries of their own term only (Raft dissertation §3.6.2). */
+    /** A leader commits by counting replicas only for entries of its own term (Raft dissertation §3.6.2). */
     COMMITS_BY_OWN_TERM,
-    /** What is committed is on the disks of a majority of voters. */
+    /** Committed entries are on the disks of a majority of the voters. */
     MAJORITY_DURABLE,
-    /** No disk loses or cuts off an entry that is committed. */
+    /** No member loses or truncates a committed entry. */
     COMMITTED_IS_NOT_CUT,
-    /** A log that is opened again has what was forced, and nothing that was not written; damage is found, and only damage. */
+    /**
+     * A reopened log has all flushed entries and none that were never written. Corruption is detected, with no false
+     * positives.
+     */
     DISK_KEEPS,
-    /** A message says nothing that is not on its sender's disk. */
+    /** A message claims only state that is on its sender's disk. */
     MESSAGES_ARE_TRUE,
-    /** A leader changes the membership after an entry of its term is committed, and every change before it. */
+    /** A leader changes the membership only after an entry of its term and all earlier changes are committed. */
     CHANGES_IN_TURN,
-    /** A member goes by the last configuration in its log, after restarts too. */
+    /** A member uses the last configuration in its log, including after a restart. */
     CONFIGURATION_OF_LOG,
-    /** Nothing that queues grows without limit. */
+    /** No queue grows without limit. */
     BOUNDED,
-    /** No member finds its own rules broken. */
+    /** No member detects a violation of its own invariants. */
     OWN_INVARIANTS
 }

@@ -28,21 +28,29 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Watches all of history, with knowledge that no member has. Every entry carries a hash over the whole log up to it
- * ({@link Hashing#chain}), so that comparing logs, of whatever length, is comparing two numbers, and each event costs
- * about nothing.
+ * Checks the safety properties with a global view of the whole history. Every entry has a hash of the log up to it
+ * ({@link Hashing#chain}), so two logs of any length are compared by comparing two numbers, and each event is cheap to
+ * check.
  */
 final class SafetyChecks {
     private record Life(NodeId node, int life) {}
 
-    /** @param chain over the log up to this entry */
+    /**
+     * An entry that some member has appended.
+     *
+     * @param chain the hash of the log up to this entry
+     */
     private record Known(Entry entry, long chain) {}
 
     private record BallotPaper(NodeId voter, long incarnation, long term) {}
 
     private record Ballot(NodeId voter, NodeId candidate, long term) {}
 
-    /** @param byTerm the earliest term known to have committed it */
+    /**
+     * A committed entry.
+     *
+     * @param byTerm the earliest term in which it is known to have been committed
+     */
     private record Committed(Entry entry, long chain, long byTerm) {}
 
     private final World world;
@@ -52,28 +60,31 @@ final class SafetyChecks {
     private final Map<BallotPaper, NodeId> votes = new HashMap<>();
     private final Set<Ballot> ballots = new HashSet<>();
     private final Map<NodeId, Long> durableTerm = new HashMap<>();
-    /** Each entry that ever was, anywhere, by {@link #placeOf}. */
+    /** Every entry that any member has ever appended, keyed by {@link #placeOf}. */
     private final Map<Long, Known> entries = new HashMap<>();
-    /** The chain of each member's log as it is now, by index - 1. */
+    /** The chain hashes of each member's current log, at index - 1. */
     private final TreeMap<NodeId, LongList> logs = new TreeMap<>();
 
     private final TreeMap<NodeId, NavigableMap<Long, Membership>> configurations = new TreeMap<>();
     private final NavigableMap<Long, Set<Membership>> appendedConfigurations = new TreeMap<>();
     private final NavigableMap<Long, Membership> committedConfigurations = new TreeMap<>();
 
-    /** The furthest that each member has told a leader, in each term, that it has on its disk. */
+    /** The highest index that each member has acknowledged in each term. */
     private final Map<NodeId, NavigableMap<Long, Long>> promised = new HashMap<>();
 
     private final Map<NodeId, Long> commitIndex = new HashMap<>();
     private final ArrayList<Committed> committed = new ArrayList<>();
-    /** The offset after each committed entry, by index - 1. */
+    /** The offset after each committed entry, at index - 1. */
     private final LongList offsetAfter = new LongList();
 
-    /** By index. */
+    /** The state hash by applied index. */
     private final Map<Long, Long> applied = new HashMap<>();
 
     private final Map<LogPosition, SnapshotId> snapshots = new HashMap<>();
-    /** What clients were told is committed, and the term of its entry, rising: {@code term, offset, term, offset …}. */
+    /**
+     * The acknowledged offsets and the terms of their entries, in ascending order: {@code term, offset, term, offset
+     * …}.
+     */
     private final LongList acknowledgedInTerm = new LongList();
 
     SafetyChecks(World world, Set<Property> unchecked) {
@@ -88,7 +99,7 @@ final class SafetyChecks {
         }
     }
 
-    // ------------------------------------------------------------------------------------------------------ elections
+    // Elections
 
     void roleChanged(NodeId node, int life, Output.RoleChange change) {
         if (change.role() != Role.LEADER) {
@@ -99,7 +110,7 @@ final class SafetyChecks {
         check(
                 before == null || before.equals(now),
                 Property.ELECTION_SAFETY,
-                "term %s: %s and %s",
+                "term %s has two leaders: %s and %s",
                 change.term(),
                 before,
                 now);
@@ -114,7 +125,7 @@ final class SafetyChecks {
         check(
                 voters >= membership.quorum(),
                 Property.ELECTED_BY_MAJORITY,
-                "%s leads term %s of %s with %s votes that are on a disk",
+                "%s leads term %s of %s with only %s durable votes",
                 node,
                 change.term(),
                 membership,
@@ -134,7 +145,7 @@ final class SafetyChecks {
         check(
                 before == null || before <= state.term(),
                 Property.TERM_RISES,
-                "%s had term %s on disk, now %s",
+                "%s had term %s on disk and now has term %s",
                 node,
                 before,
                 state.term());
@@ -155,14 +166,14 @@ final class SafetyChecks {
                 term);
     }
 
-    // ------------------------------------------------------------------------------------------------------- messages
+    // Messages
 
-    /** Checked before anything else could go wrong with the message. */
+    /** Checks a message when it is sent, before any fault can affect it. */
     void sent(Shell sender, Message message) {
         HardState durable = sender.member.journal.durable();
         if (message instanceof Message.PreVoteRequest
                 || (message instanceof Message.PreVoteResponse response && response.granted())) {
-            return; // speaks of a term that is not begun
+            return; // refers to a term that has not started
         }
         check(
                 message.term() <= durable.term(),
@@ -197,14 +208,14 @@ final class SafetyChecks {
         check(
                 index == 0 || (index <= disk.size() && disk.get((int) index - 1).equals(sender.entryAt(index))),
                 Property.MESSAGES_ARE_TRUE,
-                "%s says it has %s, and has %s entries on disk, perhaps others",
+                "%s acknowledges index %s, but its %s entries on disk do not include that entry",
                 sender.id(),
                 index,
                 disk.size());
         promised(sender.id(), accepted.term(), index);
     }
 
-    // ----------------------------------------------------------------------------------------------------------- logs
+    // Logs
 
     private LongList logOf(NodeId node) {
         return logs.computeIfAbsent(node, n -> new LongList());
@@ -237,7 +248,7 @@ final class SafetyChecks {
             check(
                     known == null || known.chain() == chain,
                     Property.LOG_MATCHING,
-                    "the log of %s at %s of term %s, or before, is not what others have there",
+                    "the log of %s up to entry %s of term %s differs from another log with that entry",
                     node,
                     entry.index(),
                     entry.term());
@@ -256,23 +267,29 @@ final class SafetyChecks {
         configurationsOf(node).clear();
     }
 
-    /** The owner of a member deletes its log for good. */
+    /** Checks that a broker may permanently delete this member's log. */
     void deletes(NodeId node) {
         check(
                 !latestIn(committedConfigurations).isVoter(node),
                 Property.VOTERS_ARE_KEPT,
-                "the log of %s is deleted, who votes in %s: %s",
+                "the log of %s is deleted, but it is a voter in %s: %s",
                 node,
                 world.name,
                 latestIn(committedConfigurations));
     }
 
-    /** The configurations in a member's log, by index; a stopped member's, as it was when it stopped. */
+    /**
+     * Returns the configurations in a member's log by index. For a stopped member, they are those at the time it
+     * stopped.
+     */
     private NavigableMap<Long, Membership> configurationsOf(NodeId node) {
         return configurations.computeIfAbsent(node, n -> new TreeMap<>());
     }
 
-    /** Who has lost its journal and not its log goes by none until it is admitted. */
+    /**
+     * Checks that a member uses the last configuration in its log. A recovering member is exempt, because it may have
+     * lost its journal but not its log.
+     */
     void hasConfigurationOfItsLog(Shell shell) {
         if (!shell.core().isRecovered()) {
             return;
@@ -281,13 +298,13 @@ final class SafetyChecks {
         check(
                 shell.core().membership().equals(expected),
                 Property.CONFIGURATION_OF_LOG,
-                "%s goes by %s, its log says %s",
+                "%s uses the membership %s, but its log has %s",
                 shell.id(),
                 shell.core().membership(),
                 expected);
     }
 
-    /** Before it is appended. */
+    /** Checks a membership change before its entry is appended. */
     void changeBegun(Shell leader, List<Entry> appended) {
         long commitIndex = leader.core().commitIndex();
         boolean inTerm = commitIndex > 0
@@ -296,7 +313,7 @@ final class SafetyChecks {
         check(
                 inTerm && (before.isEmpty() || before.lastKey() <= commitIndex),
                 Property.CHANGES_IN_TURN,
-                "leader %s of term %s, which has committed up to %s, changes the membership with %s",
+                "leader %s of term %s with commit index %s changes the membership with %s",
                 leader.id(),
                 leader.core().term(),
                 commitIndex,
@@ -308,9 +325,9 @@ final class SafetyChecks {
     }
 
     /**
-     * That somebody may go by, now or later: the last that is committed, and all that were ever appended after it. Those in
-     * nobody's log too: they may be in a message that is on its way, from somebody whose disk is lost by now. And those that a
-     * leader has begun: it takes time until its journal has them and its log gets them.
+     * Returns all configurations that any member may use now or later: the last committed one and every one appended
+     * after it. That includes configurations in no current log, which may be in flight from a member that has since
+     * lost its disk. It also includes changes that a leader has started but not yet written to its journal and log.
      */
     Stream<Membership> possibleConfigurations() {
         Stream<Membership> appended = appendedConfigurations.tailMap((long) committed.size(), false).values().stream()
@@ -323,7 +340,10 @@ final class SafetyChecks {
                 .flatMap(each -> each);
     }
 
-    /** A leader that commits may have begun the next change in the same step: then it counted by the one before. */
+    /**
+     * Returns whether the entry is on a majority. A leader may start the next change in the step that commits, so the
+     * previous configuration counts too.
+     */
     private boolean isOnMajority(Shell by, Entry entry) {
         NavigableMap<Long, Membership> known = configurationsOf(by.id());
         return isOnMajority(latestIn(known), entry)
@@ -338,19 +358,22 @@ final class SafetyChecks {
         return holders >= membership.quorum();
     }
 
-    /** A member read this from its log, wherever that keeps it. */
+    /** Checks an entry that a member has read from its cache or its files. */
     void read(NodeId node, Entry entry) {
         Known known = entries.get(placeOf(entry));
         check(
                 known != null && known.entry().equals(entry),
                 Property.READS_ARE_TRUE,
-                "%s reads another entry %s of term %s than was ever written",
+                "%s read an entry %s of term %s that differs from the one written",
                 node,
                 entry.index(),
                 entry.term());
     }
 
-    /** Who lives in an earlier term still, and has promised nothing since, may cut off what was committed without it. */
+    /**
+     * Checks entries that are truncated from a disk. A member in an earlier term may truncate a committed entry if it
+     * has not acknowledged it in the committing term or later.
+     */
     void diskCut(NodeId node, List<Entry> entries) {
         for (Entry entry : entries) {
             check(
@@ -361,7 +384,7 @@ final class SafetyChecks {
                                     entry.index(),
                                     committedAt(entry.index()).byTerm()),
                     Property.COMMITTED_IS_NOT_CUT,
-                    "%s cuts entry %s off its disk, which is committed",
+                    "%s truncates committed entry %s from its disk",
                     node,
                     entry.index());
         }
@@ -376,7 +399,7 @@ final class SafetyChecks {
                 .anyMatch(upTo -> upTo >= index);
     }
 
-    // ------------------------------------------------------------------------------------------- commitment, and after
+    // Committing and applying
 
     private Committed committedAt(long index) {
         return committed.get((int) index - 1);
@@ -388,11 +411,11 @@ final class SafetyChecks {
         long from = before == null ? 0 : before;
         check(upTo >= from, Property.COMMITTED_STAYS, "commit index of %s went from %s to %s", node, from, upTo);
         LongList log = logOf(node);
-        check(upTo <= log.size(), Property.COMMITTED_STAYS, "%s commits %s of %s", node, upTo, log.size());
+        check(upTo <= log.size(), Property.COMMITTED_STAYS, "%s commits index %s, but has only %s entries", node, upTo, log.size());
         check(
                 !by.believesToLead() || by.entryAt(upTo).term() == by.core().term(),
                 Property.COMMITS_BY_OWN_TERM,
-                "leader %s of term %s commits up to %s of an earlier term",
+                "leader %s of term %s commits up to entry %s, which is from an earlier term",
                 node,
                 by.core().term(),
                 upTo);
@@ -402,7 +425,7 @@ final class SafetyChecks {
                 check(
                         committedAt(index).chain() == chain,
                         Property.COMMITTED_STAYS,
-                        "entry %s, committed in term %s, is another one when %s commits it in term %s",
+                        "entry %s was committed in term %s, but %s commits a different entry in term %s",
                         index,
                         committedAt(index).byTerm(),
                         node,
@@ -426,40 +449,40 @@ final class SafetyChecks {
         check(
                 isOnMajority(by, entry),
                 Property.MAJORITY_DURABLE,
-                "%s commits entry %s in term %s, which no majority of %s has on disk",
+                "%s commits entry %s in term %s, but no majority of %s has it on disk",
                 by.id(),
                 entry.index(),
                 by.core().term(),
                 by.core().membership());
     }
 
-    /** Entry after entry, or all at once, by a snapshot. */
+    /** Checks the state after applying an entry or restoring a snapshot. */
     void applied(NodeId node, StateMachine state) {
         long index = state.appliedIndex();
         Long before = applied.putIfAbsent(index, state.hash());
         check(
                 (before == null || before == state.hash()) && index <= committed.size(),
                 Property.STATE_MACHINE_SAFETY,
-                "%s applied something else up to %s",
+                "%s has a different state after applying index %s",
                 node,
                 index);
     }
 
-    // ---------------------------------------------------------------------------------------------------- snapshots
+    // Snapshots
 
-    /** All entries up to one that is committed. */
+    /** Returns all entries up to the given committed index. */
     List<Entry> committedUpTo(long index) {
         return committed.subList(0, (int) index).stream().map(Committed::entry).toList();
     }
 
-    /** It is to take the place of the entries that it stands for. */
+    /** Checks a snapshot before it replaces the entries that it covers. */
     void snapshotTaken(NodeId node, Snapshot snapshot) {
         LogPosition position = snapshot.position();
         check(
                 position.index() <= committed.size()
                         && committedAt(position.index()).entry().position().equals(position),
                 Property.SNAPSHOTS_ARE_TRUE,
-                "%s has a snapshot of %s, which is not committed",
+                "%s has a snapshot at %s, which is not committed",
                 node,
                 position);
         NavigableMap<Long, Membership> configured = committedConfigurations.headMap(position.index(), true);
@@ -467,7 +490,7 @@ final class SafetyChecks {
                 snapshot.configuration().membership().equals(latestIn(configured))
                         && snapshot.nextOffset() == offsetAfter.get(position.index() - 1),
                 Property.SNAPSHOTS_ARE_TRUE,
-                "%s has the snapshot %s, where %s is in effect",
+                "%s has the snapshot %s, which does not match the committed offsets or the membership %s",
                 node,
                 snapshot,
                 latestIn(configured));
@@ -476,7 +499,7 @@ final class SafetyChecks {
         check(
                 others == null || others.equals(id),
                 Property.SNAPSHOTS_ARE_TRUE,
-                "%s has the snapshot %s, another one %s",
+                "%s has the snapshot %s, but another member has %s",
                 node,
                 id,
                 others);
@@ -485,7 +508,7 @@ final class SafetyChecks {
         applied(node, restored);
     }
 
-    /** Before it takes the place of a member's log. */
+    /** Checks a snapshot before it replaces a member's log. */
     void installs(NodeId node, Snapshot snapshot) {
         snapshotTaken(node, snapshot);
         long index = snapshot.position().index();
@@ -493,7 +516,7 @@ final class SafetyChecks {
         check(
                 log.size() < index || log.get(index - 1) != committedAt(index).chain(),
                 Property.SNAPSHOTS_ARE_TRUE,
-                "%s drops a log that has the snapshot's position %s",
+                "%s discards a log that contains the snapshot position %s",
                 node,
                 index);
         log.cutTo(0);
@@ -503,7 +526,7 @@ final class SafetyChecks {
         commitIndex.put(node, index);
     }
 
-    /** A member says which offset follows what is committed. */
+    /** Checks the high watermark that a member reports for a commit index. */
     void highWatermark(NodeId node, long index, long offset) {
         check(
                 index == 0 || (index <= offsetAfter.size() && offsetAfter.get(index - 1) == offset),
@@ -514,19 +537,19 @@ final class SafetyChecks {
                 index);
     }
 
-    /** A member takes requests from now on, and says that records up to this offset are committed. */
+    /** Checks the high watermark of a leader that starts serving requests. */
     void serves(NodeId node, long term, long highWatermark) {
         check(
                 acknowledgedBefore(term) <= highWatermark,
                 Property.ACKNOWLEDGED_IS_READABLE,
-                "%s begins to serve in term %s up to offset %s, and %s was acknowledged in an earlier term",
+                "%s starts serving in term %s with high watermark %s, but %s was acknowledged in an earlier term",
                 node,
                 term,
                 highWatermark,
                 acknowledgedBefore(term));
     }
 
-    /** A client was told that records before this offset are committed, by who leads this term. */
+    /** Records that the leader of this term has acknowledged all records before the offset. */
     void acknowledgedUpTo(long offset, long term) {
         if (offset > acknowledgedInTerm.lastOr(0)) {
             acknowledgedInTerm.add(term);
@@ -542,7 +565,7 @@ final class SafetyChecks {
         return i > 0 ? acknowledgedInTerm.get(i) : 0;
     }
 
-    /** After each event. */
+    /** Checks that all queues are bounded. Called after each event. */
     void areBounded() {
         for (Member member : world.members.values()) {
             Shell shell = member.shell();
@@ -553,9 +576,9 @@ final class SafetyChecks {
         }
     }
 
-    // -------------------------------------------------------------------------------------------------------- the end
+    // Final checks
 
-    /** Whether these members have the same log, all of it committed and applied. */
+    /** Returns whether these members have identical logs that are fully committed and applied. */
     boolean areEqual(List<Shell> members) {
         return members.stream()
                 .allMatch(shell ->

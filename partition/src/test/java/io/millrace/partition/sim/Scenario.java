@@ -5,14 +5,14 @@ import io.millrace.partition.raft.RaftSettings;
 import java.util.SplittableRandom;
 
 /**
- * What a seed stands for.
+ * The parameters of a simulation, derived from its seed.
  *
- * @param size the number of founding voters
- * @param learners others that may join
- * @param log small segments, so that rolling, truncation over several of them and recovery happen all the time
- * @param cacheBytesMax of recent entries: with little of it, reads go to the files
- * @param behindBytes a leader takes nothing more while so much waits for its own disk
- * @param proposeEveryMicros mean time between proposals
+ * @param size the number of bootstrap voters
+ * @param learners the number of other nodes that may join
+ * @param log settings with small segments, so that rolling, truncation across segments and recovery happen often
+ * @param cacheBytesMax the size of the entry cache; with a small cache, reads go to the files
+ * @param behindBytes the amount of unwritten data at which a leader stops accepting proposals
+ * @param proposeEveryMicros the mean time between proposals
  */
 record Scenario(
         long seed,
@@ -38,7 +38,8 @@ record Scenario(
         RaftSettings settings = new RaftSettings(
                         roomy.heartbeatMillis(),
                         roomy.electionTimeoutMillisMin(),
-                        random.nextBoolean() ? roomy.electionTimeoutMillisMax() : 520, // narrow: many split votes
+                        // a narrow range causes many split votes
+                        random.nextBoolean() ? roomy.electionTimeoutMillisMax() : 520,
                         commitNoticeMillis,
                         random.nextBoolean() ? roomy.appendBytesMax() : 200 + random.nextInt(800),
                         random.nextBoolean() ? roomy.inflightBytesMax() : 400 + random.nextInt(2_400),
@@ -53,7 +54,8 @@ record Scenario(
         long proposeEveryMicros = 10_000L << random.nextInt(5);
         long quiesceAfterMillis = new long[] {0, 100, 500, RaftSettings.NEVER}[random.nextInt(4)];
         long readLeaseMillis = random.nextBoolean() ? 450 : 0;
-        boolean isPatient = random.nextBoolean() && !faults.areSlowDisksAtMost(); // it would hide who is late
+        // the longer timeout would hide late members
+        boolean isPatient = random.nextBoolean() && !faults.areSlowDisksAtMost();
         long patienceMillis = isPatient ? 2_000 : 0;
         return new Scenario(
                 seed,
@@ -69,7 +71,7 @@ record Scenario(
                 proposeEveryMicros);
     }
 
-    /** The same with the faults of {@link Faults#MOVES}, and members enough to move to. */
+    /** Returns this scenario with {@link Faults#MOVES} and enough spare nodes for reassignments. */
     Scenario moving() {
         return new Scenario(
                 seed,
@@ -83,7 +85,7 @@ record Scenario(
                 proposeEveryMicros);
     }
 
-    /** The same for a group that shares brokers with others, whatever its founders are. */
+    /** Returns this scenario for a group that shares brokers with other groups and may have any bootstrap voters. */
     Scenario onBrokers(Faults befallsBrokers, long requestEveryMicros) {
         return new Scenario(
                 seed,

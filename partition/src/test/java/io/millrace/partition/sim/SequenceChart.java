@@ -12,12 +12,12 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The last events as a sequence chart in text: time runs down, each member has a column.
+ * Renders the latest events as a text sequence chart. Time runs downwards, and each member has a column.
  *
  * <pre>
- *   │  runs        ┊  is paused        (blank)  is down
- *   ●  something happens here          ├─AE+2──▶  a message arrives, or is lost: ─✗
- *   ✗  crashes or stops                ▲  starts  ■  the disk or the clock
+ * │  running              ┊  paused     (blank)  down
+ * ●  an event             ├─AE+2──▶  a delivered message     ─✗  a lost message
+ * ✗  a crash or stop      ▲  a start    ■  a disk or clock fault
  * </pre>
  */
 final class SequenceChart {

@@ -35,9 +35,9 @@ import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One life of a member, from start to crash: what {@code RaftActor} does around a {@link RaftCore}. Takes one mail after
- * another; while a hard state is on its way to the journal, mail waits, as Akka Persistence stashes commands; while the
- * process is paused, everything does.
+ * One run of a member, from start to crash. It does what {@code RaftActor} does around a {@link RaftCore}, handling one
+ * message at a time. Messages wait while a hard state is being persisted, just as Akka Persistence stashes commands,
+ * and everything waits while the process is paused.
  */
 final class Shell implements LogWriter.Listener {
     private sealed interface Mail {
@@ -64,11 +64,14 @@ final class Shell implements LogWriter.Listener {
     private final LogWriter writer;
     private final SimulatedReplicaLog log;
     private final Partition partition;
-    /** The log as the core has it, on disk or not, with what it begins after. */
+    /**
+     * The log as the core sees it, from index 1. Includes entries that are not durable and entries replaced by a
+     * snapshot.
+     */
     private final ArrayList<Entry> view;
 
     private final ArrayDeque<Mail> inbox = new ArrayDeque<>();
-    /** Proposals that came during a transfer of leadership. */
+    /** Proposals that arrived during a leadership transfer. */
     private final ArrayDeque<Mail> held = new ArrayDeque<>();
 
     private final ArrayDeque<Message> unread = new ArrayDeque<>();
@@ -87,7 +90,11 @@ final class Shell implements LogWriter.Listener {
     private Set<NodeId> watched = Set.of();
     private Set<NodeId> awaited = Set.of();
 
-    /** @param start what the log begins with, if it does not with its first entry */
+    /**
+     * Creates the shell for an opened log.
+     *
+     * @param start the snapshot at the start of the log, if its prefix was truncated
+     */
     Shell(
             Member member,
             int life,
@@ -137,13 +144,16 @@ final class Shell implements LogWriter.Listener {
         }
     }
 
-    // -------------------------------------------------------------------------------------------------- what comes in
+    // Inputs
 
     void deliver(Input input) {
         take(new Mail.Step(input));
     }
 
-    /** What arrives at a process that is stopped lies in its sockets, and is read some time after what it had taken already. */
+    /**
+     * Receives a network message. While the process is paused, messages stay in its socket buffers. They are read
+     * shortly after it has resumed and handled its mailbox.
+     */
     void receive(Message message) {
         if (paused || !unread.isEmpty()) {
             unread.add(message);
@@ -178,12 +188,12 @@ final class Shell implements LogWriter.Listener {
         deliver(new Input.Trimmed(start));
     }
 
-    /** The owner needs what is before no more. */
+    /** Requests truncation of the log prefix up to the given index. */
     void trim(long index) {
         deliver(new Input.Trim(index));
     }
 
-    /** Storage failed: the replica stops here and says so; or that was the end of a machine whose power went. */
+    /** Stops the replica after a storage failure, which may be a simulated power failure. */
     @Override
     public void failed(Exception failure) {
         member.diskFailed(failure);
@@ -198,7 +208,7 @@ final class Shell implements LogWriter.Listener {
     void pause(long micros, boolean clockToo) {
         paused = true;
         world.lane(id(), Trace.Lane.PAUSED);
-        world.trace.befell(id(), "pauses for " + micros + " µs" + (clockToo ? ", its clock too" : ""));
+        world.trace.befell(id(), "pauses for " + micros + " µs" + (clockToo ? ", including its clock" : ""));
         member.clock.stand(clockToo || !world.conduct.clockCountsPauses());
         world.timeline.after(micros, this::resume);
     }
@@ -207,7 +217,7 @@ final class Shell implements LogWriter.Listener {
         if (!stopped && paused) {
             paused = false;
             world.lane(id(), Trace.Lane.UP);
-            world.trace.befell(id(), "goes on");
+            world.trace.befell(id(), "resumes");
             member.clock.stand(false);
             arm();
             takeAll();
@@ -374,9 +384,12 @@ final class Shell implements LogWriter.Listener {
         }
     }
 
-    // ---------------------------------------------------------------------------------------------- what is to be done
+    // Outputs
 
-    /** All of an output but the hard state, which is durable by now. The member may crash between any two stages. */
+    /**
+     * Performs everything in an output except the hard state, which is already durable. The member may crash between
+     * any two stages.
+     */
     private void perform(Output output) {
         output.install().ifPresent(this::install);
         if (!output.append().isEmpty()) {
@@ -491,7 +504,10 @@ final class Shell implements LogWriter.Listener {
         inbox.addFirst(new Mail.Step(new Input.SnapshotSent(asked.to(), asked.term(), sends)));
     }
 
-    /** The log was trimmed or replaced meanwhile: whoever asked will see. Anything else is none of that. */
+    /**
+     * Handles a failed read. Unavailable entries are expected after a concurrent truncation or snapshot, and are
+     * ignored.
+     */
     private void unavailable(Throwable failure) {
         Throwable cause = failure.getCause() == null ? failure : failure.getCause();
         if (!(cause instanceof EntriesUnavailableException)) {
@@ -499,7 +515,7 @@ final class Shell implements LogWriter.Listener {
         }
     }
 
-    /** What is in memory is sent at once; files are read meanwhile. */
+    /** Sends cached entries immediately, and otherwise reads them from the files asynchronously. */
     private void read(Output.Replicate asked) {
         CompletionStage<List<Entry>> reading = log.read(asked.firstIndex(), asked.lastIndex(), asked.maxBytes());
         CompletableFuture<List<Entry>> result = reading.toCompletableFuture();
@@ -519,7 +535,7 @@ final class Shell implements LogWriter.Listener {
         });
     }
 
-    /** The dispatcher for blocking I/O. */
+    /** Simulates the dispatcher for blocking I/O. */
     private void readFiles(Runnable reading) {
         boolean stalls = world.stalls(random);
         if (stalls) {
@@ -532,14 +548,14 @@ final class Shell implements LogWriter.Listener {
         });
     }
 
-    /** Damage is for the core to know; anything else is for who reads to try again. */
+    /** Reports corruption to the core. Any other read failure is unexpected while the member is running. */
     void readFailed(Throwable failure) {
         Throwable cause = failure.getCause() == null ? failure : failure.getCause();
         if (cause instanceof LogCorruptedException damage) {
             member.foundDamage(damage);
             deliver(new Input.Damaged());
         } else if (!stopped) {
-            throw new IllegalStateException("cannot read", failure);
+            throw new IllegalStateException("unexpected read failure", failure);
         }
     }
 
@@ -565,7 +581,7 @@ final class Shell implements LogWriter.Listener {
         }
     }
 
-    // ---------------------------------------------------------------------------------------------------------- timers
+    // Timers
 
     private void setTimer(long deadlineMillis) {
         if (deadlineMillis < timerMillis) {
@@ -574,7 +590,7 @@ final class Shell implements LogWriter.Listener {
         }
     }
 
-    /** Also when something has happened to the clock. */
+    /** Schedules the timer. Must also be called after the clock has changed. */
     void arm() {
         if (timerMillis != NO_TIMER) {
             long armed = ++timersArmed;
@@ -584,7 +600,7 @@ final class Shell implements LogWriter.Listener {
 
     private void timerFired(long armed) {
         if (stopped || armed != timersArmed || paused) {
-            return; // an earlier one was set since, or the end of a pause will
+            return; // superseded by a newer timer, or rearmed when the pause ends
         }
         timerMillis = NO_TIMER;
         if (member.clock.nowMillis() >= core.deadlineMillis()) {
@@ -606,7 +622,7 @@ final class Shell implements LogWriter.Listener {
         }
     }
 
-    // --------------------------------------------------------------------------------------------- what others see
+    // Accessors
 
     NodeId id() {
         return member.id;
@@ -620,7 +636,10 @@ final class Shell implements LogWriter.Listener {
         return stopped;
     }
 
-    /** The nodes that this member relies on while it sleeps: the same object as long as it does. */
+    /**
+     * Returns the nodes that this member watches while it is quiesced. The same instance is returned until the set
+     * changes.
+     */
     Set<NodeId> watched() {
         return watched;
     }
@@ -629,7 +648,7 @@ final class Shell implements LogWriter.Listener {
         return role == Role.LEADER;
     }
 
-    /** Who leads, as far as it knows. */
+    /** Returns the leader known to this member. */
     Optional<NodeId> leader() {
         return leader;
     }

@@ -16,34 +16,33 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code bin/millrace simulate}. */
+/** The {@code bin/millrace simulate} command. */
 @Command(
         name = "simulate",
         mixinStandardHelpOptions = true,
         description = {
-            "Run whole Raft groups – the real core, log and partition state on simulated disks, network and clocks – among"
-                    + " faults, and check after every event that nothing acknowledged is lost, changed or out of order.",
-            "The same seed and steps give the same history, so a failure can be replayed."
+            "Simulate Raft groups with injected faults, using the real core, log and partition state on simulated" + " disks, network and clocks. After every event, check that no acknowledged record is lost," + " changed or reordered.",
+            "The same seed and number of steps give the same history, so a failure can be replayed."
         },
         footer = {
             "",
             "docs/simulation.md explains what is simulated and checked.",
             "",
-            "Exit status: 0 all seeds passed, 1 one failed, 2 wrong usage."
+            "Exit status: 0 if all seeds passed, 1 if a seed failed, 2 for a usage error."
         })
 public final class SimulateCommand implements Callable<Integer> {
     private static final int SEEDS = 100;
     private static final long PROGRESS_MILLIS = 1_000;
 
-    /** How much to run. */
+    /** The mutually exclusive options that determine how many seeds to run. */
     static final class Extent {
-        @Option(names = "--seed", paramLabel = "N", description = "This seed only.")
+        @Option(names = "--seed", paramLabel = "N", description = "Run only this seed.")
         @Nullable Long seed;
 
-        @Option(names = "--seeds", paramLabel = "M", description = "So many seeds (default: " + SEEDS + ").")
+        @Option(names = "--seeds", paramLabel = "M", description = "Number of seeds to run (default: " + SEEDS + ").")
         @Nullable Long seeds;
 
-        @Option(names = "--minutes", paramLabel = "K", description = "As many seeds as can be done in this time.")
+        @Option(names = "--minutes", paramLabel = "K", description = "Run seeds for this many minutes.")
         @Nullable Double minutes;
     }
 
@@ -57,16 +56,16 @@ public final class SimulateCommand implements Callable<Integer> {
     @Option(names = "--from", paramLabel = "N", description = "The first seed (default: ${DEFAULT-VALUE}).")
     private long from = 1;
 
-    @Option(names = "--threads", paramLabel = "T", description = "Seeds at the same time (default: one a processor).")
+    @Option(names = "--threads", paramLabel = "T", description = "Number of seeds to run in parallel (default: one per CPU).")
     private int threads = Runtime.getRuntime().availableProcessors();
 
     @Option(
             names = "--steps",
             paramLabel = "S",
-            description = "Events before the faults of a seed end and it must recover (default: ${DEFAULT-VALUE}).")
+            description = "Number of events per seed before faults stop and the group must recover (default: ${DEFAULT-VALUE}).")
     private long steps = 10_000;
 
-    /** Runs the command and ends the process with its status. */
+    /** Runs the command and exits with its status. */
     public static void main(String[] args) {
         System.exit(new CommandLine(new SimulateCommand())
                 .setCommandName("millrace simulate")
@@ -85,7 +84,7 @@ public final class SimulateCommand implements Callable<Integer> {
         }
         if (last < first || steps < 1 || threads < 1 || (asked.minutes != null && asked.minutes <= 0)) {
             throw new ParameterException(
-                    spec.commandLine(), "numbers of seeds, minutes, steps and threads start above 0");
+                    spec.commandLine(), "--seeds, --minutes, --steps and --threads must be greater than 0");
         }
         long startNanos = System.nanoTime();
         long endNanos = asked.minutes == null ? Long.MAX_VALUE : startNanos + (long) (asked.minutes * 60e9);
@@ -111,13 +110,13 @@ public final class SimulateCommand implements Callable<Integer> {
         return failure.isEmpty() ? 0 : 1;
     }
 
-    /** One line on standard error, again and again, if that is a terminal. */
+    /** Starts a thread that updates a progress line on standard error, if that is a terminal. */
     private static Thread showProgress(Simulation simulation, long startNanos) {
         Thread thread = new Thread(
                 () -> {
                     boolean shown = false;
                     try {
-                        while (Boolean.getBoolean("millrace.stderr.terminal")) { // the launcher knows
+                        while (Boolean.getBoolean("millrace.stderr.terminal")) { // set by the launcher
                             Thread.sleep(PROGRESS_MILLIS);
                             shown = true;
                             System.err.print("\r\u001b[K" + simulation.totals(totals -> summary(totals, startNanos)));
@@ -139,7 +138,7 @@ public final class SimulateCommand implements Callable<Integer> {
         Duration elapsed = Duration.ofSeconds((long) seconds);
         return String.format(
                 Locale.ROOT,
-                "%,d seeds, %.1f simulated hours, %,d events (%,.0f a second), %s",
+                "%,d seeds, %.1f simulated hours, %,d events (%,.0f per second), %s",
                 totals.seeds,
                 totals.virtualHours(),
                 totals.events,
@@ -155,7 +154,7 @@ public final class SimulateCommand implements Callable<Integer> {
     private static void report(PrintWriter out, Simulation.Totals totals, long startNanos) {
         out.println(summary(totals, startNanos));
         out.printf(Locale.ROOT, "%,d requests acknowledged, %,d reads%n", totals.acknowledged, totals.reads);
-        out.println("Faults, and what came of them:");
+        out.println("Faults and their consequences:");
         for (Map.Entry<Fault, Long> counted : totals.faults.toMap().entrySet()) {
             out.printf(Locale.ROOT, "  %-42s %,14d%n", counted.getKey(), counted.getValue());
         }

@@ -19,15 +19,16 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Brokers on which several Raft groups have members, in one thread on virtual time, among faults that befall a whole broker each. What
- * runs there besides, and decides where there are members, is somebody else's {@link Software}. One seed decides everything.
+ * A simulation of brokers that host members of several Raft groups, with faults that affect whole brokers. It runs in
+ * one thread on virtual time and is determined by a seed. The caller supplies the {@link Software} that runs on each
+ * broker and decides where members are placed.
  *
- * @param <P> the processes
+ * @param <P> the type of the broker processes
  */
 public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
-    /** What runs on a broker, from a start to the next crash. Nothing of it is left then. */
+    /** The process that runs on a broker. Its state is lost in a crash. */
     public interface Software {
-        /** Some time has passed. */
+        /** Called periodically as time passes. */
         void tick();
     }
 
@@ -44,7 +45,11 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
     private final BrokerChaos chaos;
     private boolean healed;
 
-    /** @param processes makes a new one for each start of a broker, from 1 to {@code count} */
+    /**
+     * Creates brokers with the ids 1 to {@code count}.
+     *
+     * @param processes creates a new process for each start of a broker
+     */
     public SimulatedBrokers(long seed, int count, IntFunction<P> processes) {
         this.seed = seed;
         this.random = new SplittableRandom(seed);
@@ -59,18 +64,18 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         this.chaos = new BrokerChaos(this, site, faults, random.split());
     }
 
-    /** All brokers start, and what can go wrong does from now on. */
+    /** Starts all brokers and the fault injection. */
     public void start() {
         brokers.values().forEach(Broker::start);
         chaos.start();
     }
 
-    /** Whether disks are lost: then a partition that is to survive needs three replicas at any time. */
+    /** Returns whether this simulation loses disks. A partition then needs three replicas at all times to survive. */
     public boolean losesDisks() {
         return faults.strikes().containsKey(Fault.LOST_DISK);
     }
 
-    /** A group that is founded now. Its members start when a process says so. */
+    /** Bootstraps a new group. Each member starts when its broker's process runs it. */
     public SimulatedGroup found(String name, Collection<Integer> founders, Supplier<StateMachine> stateMachines) {
         long requestEveryMicros = 50_000L << random.nextInt(4);
         World world = new World(
@@ -92,9 +97,9 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         return brokers.stream().map(NodeId::new).collect(Collectors.toCollection(TreeSet::new));
     }
 
-    // ---------------------------------------------------------------------------------------------- for processes
+    // Methods for processes
 
-    /** The process on that broker; null while it is down. */
+    /** Returns the process on the broker, or null while the broker is down. */
     public @Nullable P process(int broker) {
         return broker(broker).process();
     }
@@ -103,22 +108,22 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         return Objects.requireNonNull(brokers.get(new NodeId(id)));
     }
 
-    /** By the clock of that broker. */
+    /** Returns the time on the broker's clock. */
     public long nowMillis(int broker) {
         return broker(broker).clock.nowMillis();
     }
 
-    /** When a broker started last: the later, the younger its process. */
+    /** Returns the simulation time of the broker's latest start. */
     public long startedMicros(int broker) {
         return broker(broker).startedMicros();
     }
 
-    /** How many disks that broker has lost. */
+    /** Returns how many disks the broker has lost. */
     public int disksLost(int broker) {
         return broker(broker).disksLost();
     }
 
-    /** Whether these two could speak to each other at this moment. */
+    /** Returns whether the two brokers can currently communicate. */
     public boolean canReach(int from, int to) {
         return from == to
                 || (broker(to).isResponsive()
@@ -126,12 +131,15 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
                         && !site.network.isCut(new NodeId(to), new NodeId(from)));
     }
 
-    /** For what runs on no broker, such as clients: by the time of the world. */
+    /** Schedules an action in simulation time, for components that run on no broker, such as clients. */
     public void after(long micros, Runnable what) {
         site.timeline.after(micros, what);
     }
 
-    /** Arrives late or never, at whatever process is there then. */
+    /**
+     * Sends a message that may be delayed or lost. It is delivered to the process that runs on the target when it
+     * arrives.
+     */
     public void send(int from, int to, Consumer<P> message) {
         if (from == to) {
             site.timeline.after(1 + random.nextLong(1_000), () -> deliver(to, message));
@@ -150,9 +158,9 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         }
     }
 
-    // --------------------------------------------------------------------------------------------------------- running
+    // Running
 
-    /** Lets so many things happen. */
+    /** Runs the given number of events. */
     public void run(long events) {
         telling(() -> {
             for (long i = 0; i < events; i++) {
@@ -161,7 +169,7 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         });
     }
 
-    /** Lets things happen until something holds, which must be so within that time. */
+    /** Runs until the condition holds, and fails if that takes longer than {@code millisMax}. */
     public void runUntil(Supplier<String> what, long millisMax, BooleanSupplier holds) {
         telling(() ->
                 site.runUntil(what, site.timeline.nowMillis() + millisMax, millisMax * EVENTS_A_MILLI_MAX, holds));
@@ -171,7 +179,7 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         site.telling("seed " + seed + ": " + brokers.size() + " brokers, " + faults.name(), action);
     }
 
-    /** Fails the run if something does not hold that must. */
+    /** Fails the simulation if the condition is false. */
     @FormatMethod
     public void check(boolean holds, Property property, String otherwise, Object... arguments) {
         if (!holds) {
@@ -179,12 +187,12 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         }
     }
 
-    /** Notes what happened, for people. */
+    /** Adds a note to the failure report. */
     public void note(String what) {
         site.note(what);
     }
 
-    /** No faults any more: all brokers run, all links and disks work, and clients want nothing unasked. */
+    /** Stops all faults and client traffic. All brokers run, and the network and all disks work. */
     public void heal() {
         telling(() -> {
             healed = true;
@@ -199,7 +207,7 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         });
     }
 
-    /** How often something went wrong, and what came of it. */
+    /** Returns the counts of faults and their consequences. */
     public String faults() {
         return site.counts.toMap().toString();
     }
@@ -222,13 +230,13 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         return site.trace.hash();
     }
 
-    // -------------------------------------------------------------------------------- for brokers and their chaos
+    // Methods for Broker and BrokerChaos
 
     P processOn(int broker) {
         return processes.apply(broker);
     }
 
-    /** Most are back soon; some are away for so long that they are given up. */
+    /** Returns a random downtime. Most brokers return soon, but some stay down long enough to be considered lost. */
     long downMicros(SplittableRandom of) {
         long[] max = {500_000, 3_000_000, 3_000_000, 30_000_000};
         return 1_000 + of.nextLong(healed ? 100_000 : max[of.nextInt(max.length)]);
@@ -244,7 +252,7 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
                 .toList();
     }
 
-    /** Those that are not over. */
+    /** Returns the groups that have not ended. */
     List<World> worlds() {
         return groups.stream()
                 .filter(group -> !group.isOver())

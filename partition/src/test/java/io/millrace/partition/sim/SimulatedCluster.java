@@ -11,12 +11,15 @@ import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
-/** A Raft group in one thread on virtual time, among faults. The scenario, which a seed stands for, decides everything. */
+/**
+ * A simulation of one Raft group with injected faults. It runs in one thread on virtual time and is fully determined by
+ * its scenario.
+ */
 final class SimulatedCluster {
-    /** After the faults end, all is well again within this time, ten of the longest election timeouts. */
+    /** The time within which the group must recover after the faults end: ten maximum election timeouts. */
     private static final long RECOVERY_MILLIS = 10_000;
 
-    /** So much does not happen in that time, unless members keep themselves busy with nothing. */
+    /** The event limit for that time. It is exceeded only if members are in a busy loop. */
     private static final long RECOVERY_EVENTS = 200_000;
 
     private static final long RELOCATION_MILLIS = 30_000;
@@ -33,8 +36,10 @@ final class SimulatedCluster {
     }
 
     /**
-     * @param unchecked what need not hold, to see what else finds a bug
-     * @param stateMachines one for each life of each member
+     * Creates the simulation and starts its members.
+     *
+     * @param unchecked properties to ignore, in order to test which other checks detect a bug
+     * @param stateMachines creates a state machine for each run of each member
      */
     SimulatedCluster(
             Scenario scenario, Conduct conduct, Set<Property> unchecked, Supplier<StateMachine> stateMachines) {
@@ -48,7 +53,7 @@ final class SimulatedCluster {
         chaos.start();
     }
 
-    /** Lets so many things happen. */
+    /** Runs the given number of events. */
     void run(long events) {
         telling(() -> {
             for (long i = 0; i < events; i++) {
@@ -58,9 +63,9 @@ final class SimulatedCluster {
     }
 
     /**
-     * The faults end: every member runs, every link and disk works. A leader must emerge, commit new proposals, and bring
-     * everyone to the same log with all that was ever acknowledged, within {@value #RECOVERY_MILLIS} ms of virtual time. Then
-     * the group falls asleep, and its leader dies.
+     * Ends all faults and checks liveness. Within {@value #RECOVERY_MILLIS} ms of virtual time, a leader must be
+     * elected, commit new proposals, and bring all members to the same log, including everything that was ever
+     * acknowledged. Finally, the group quiesces and must survive the loss of its leader.
      */
     void heal() {
         telling(() -> {
@@ -99,11 +104,11 @@ final class SimulatedCluster {
         });
     }
 
-    /** All members are replaced by others in that time, if need be. */
+    /** Waits for a pending reassignment, which may have to replace all members. */
     private void awaitTarget() {
         if (!world.target().isEmpty()) {
             runUntil(
-                    "the members that shall be",
+                    "the target members",
                     world.timeline.nowMillis() + RELOCATION_MILLIS,
                     () -> world.shells().stream()
                             .anyMatch(shell -> shell.believesToLead()
@@ -117,10 +122,10 @@ final class SimulatedCluster {
         long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
         for (Shell first : world.group()) {
             long before = first.partition().endReadsAnswered();
-            runUntil("a read at " + first.id(), deadlineMillis, () -> {
+            runUntil("a read on " + first.id(), deadlineMillis, () -> {
                 Shell shell = first.member.shell();
                 if (shell == null) {
-                    return false; // it is rebuilt, and begins anew: whoever reads there asks again
+                    return false; // the member is being rebuilt; retry the read after its restart
                 }
                 if (!shell.partition().hasEndReads()) {
                     shell.partition().readEnd();
@@ -130,7 +135,7 @@ final class SimulatedCluster {
         }
     }
 
-    /** If its leader dies then, the others of a group wake, elect, and commit. */
+    /** Waits until the group quiesces and kills its leader. The other members must wake, elect a leader and commit. */
     private void loseLeaderWhileAsleep() {
         if (scenario.settings().quiesceAfterMillis() == RaftSettings.NEVER) {
             return;
@@ -149,7 +154,7 @@ final class SimulatedCluster {
         }
         leader.member.die();
         long target = world.history.acknowledgedCount() + CLOSING_PROPOSALS;
-        runUntil("a leader of who slept", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> {
+        runUntil("a new leader after quiescence", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> {
             proposeIfNobodyWaits();
             return world.history.acknowledgedCount() >= target;
         });
@@ -166,14 +171,14 @@ final class SimulatedCluster {
         world.site.runUntil(() -> what, deadlineMillis, RECOVERY_EVENTS, holds);
     }
 
-    /** Lets things happen until a leader serves, and tells which. */
+    /** Runs until a leader is serving, and returns its id. */
     NodeId runUntilServed() {
         telling(() -> runUntil("a leader", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> serving()
                 .isPresent()));
         return serving().orElseThrow().id();
     }
 
-    /** One request, to whoever serves, again and again until it is acknowledged. */
+    /** Sends requests to the serving leader, one at a time, until one is acknowledged. */
     void runUntilAcknowledged() {
         telling(() -> {
             long target = world.history.acknowledgedCount() + 1;
@@ -195,7 +200,7 @@ final class SimulatedCluster {
                 Objects.requireNonNull(world.members.get(member)).shell());
     }
 
-    /** Whether nobody is still on the way back. */
+    /** Returns whether no member is still recovering. */
     private static boolean isWhole(List<Shell> group) {
         return !group.isEmpty() && group.stream().allMatch(shell -> shell.core().isRecovered());
     }
@@ -224,7 +229,7 @@ final class SimulatedCluster {
         return world.timeline.happened();
     }
 
-    /** How often a member fell asleep. */
+    /** Returns how many times a member has quiesced. */
     long sleeps() {
         return world.failureDetector.sleeps();
     }

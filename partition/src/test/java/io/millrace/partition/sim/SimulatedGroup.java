@@ -18,7 +18,10 @@ import java.util.SplittableRandom;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** A Raft group on {@link SimulatedBrokers}, as the processes there see and steer it: each through its own member. */
+/**
+ * A Raft group on {@link SimulatedBrokers}. Each broker process observes and controls the group through its local
+ * member.
+ */
 public final class SimulatedGroup {
     private final World world;
     private final NavigableMap<NodeId, ? extends Broker<?>> brokers;
@@ -39,7 +42,7 @@ public final class SimulatedGroup {
         return world.name;
     }
 
-    /** Clients append records and read them from now on. */
+    /** Starts clients that append and read records. */
     public void isUsed() {
         clients.start();
     }
@@ -51,7 +54,7 @@ public final class SimulatedGroup {
         world.shells().forEach(shell -> shell.disksTakeUpTo(4_000));
     }
 
-    // ----------------------------------------------------------------------------------- of a broker's own member
+    // Operations on a broker's local member
 
     private Member member(int broker) {
         return Objects.requireNonNull(world.members.get(new NodeId(broker)));
@@ -65,7 +68,7 @@ public final class SimulatedGroup {
         return member(broker).shell();
     }
 
-    /** The member there starts, and starts again whenever it ends while the broker does not. */
+    /** Starts the broker's member. It restarts after a failure for as long as the broker is running. */
     public void run(int broker) {
         broker(broker).run(member(broker));
     }
@@ -74,12 +77,12 @@ public final class SimulatedGroup {
         return broker(broker).runs(member(broker));
     }
 
-    /** Whether there is something of it on that disk, running or not. */
+    /** Returns whether the broker runs a member of this group or has its files on disk. */
     public boolean isOnDiskOf(int broker) {
         return isRunBy(broker) || !member(broker).disk.storage().list().isEmpty();
     }
 
-    /** The broker deletes its member's log: a group can lose no voter's like that. */
+    /** Deletes the log of the broker's member. This violates a property if the member is a voter. */
     public void delete(int broker) {
         world.site.note("broker " + broker + " deletes " + world.name);
         if (!over) {
@@ -88,7 +91,7 @@ public final class SimulatedGroup {
         broker(broker).delete(member(broker));
     }
 
-    /** Nobody needs it any more. */
+    /** Ends the group, after which its replicas may be deleted. */
     public void end() {
         over = true;
         clients.stop();
@@ -98,12 +101,12 @@ public final class SimulatedGroup {
         return over;
     }
 
-    /** Counts the lives of the member there: what one was told the next does not know. */
+    /** Returns how many times the broker's member has started. A restarted member has forgotten earlier inputs. */
     public int lives(int broker) {
         return member(broker).lives();
     }
 
-    /** The member there hears who shall be the members. */
+    /** Sends the target voters to the broker's member. */
     public void tellTarget(int broker, Collection<Integer> voters) {
         tell(broker, new Input.Target(SimulatedBrokers.nodes(voters)));
     }
@@ -112,7 +115,7 @@ public final class SimulatedGroup {
         tell(broker, new Input.Members(SimulatedBrokers.nodes(voters), SimulatedBrokers.nodes(learners)));
     }
 
-    /** The member there is to hand over, if it leads. */
+    /** Asks the broker's member to transfer leadership, if it is the leader. */
     public void tellToHandOver(int broker, int to) {
         tell(broker, new Input.TransferLeadership(new NodeId(to)));
     }
@@ -124,13 +127,13 @@ public final class SimulatedGroup {
         }
     }
 
-    /** Whether that member leads and knows all that is committed. */
+    /** Returns whether the broker's member is the leader and knows all committed entries. */
     public boolean isServedBy(int broker) {
         Shell shell = shell(broker);
         return shell != null && shell.partition().isServing();
     }
 
-    /** In which term that is so; empty if it is not. */
+    /** Returns the term in which the broker's member is serving, or empty if it is not. */
     public OptionalLong termServedBy(int broker) {
         Shell shell = shell(broker);
         return shell != null && shell.partition().isServing()
@@ -138,7 +141,7 @@ public final class SimulatedGroup {
                 : OptionalLong.empty();
     }
 
-    /** Who leads, as the member there believes. */
+    /** Returns the leader known to the broker's member. */
     public OptionalInt leaderKnownTo(int broker) {
         Shell shell = shell(broker);
         return shell == null
@@ -146,7 +149,7 @@ public final class SimulatedGroup {
                 : shell.leader().map(leader -> OptionalInt.of(leader.value())).orElse(OptionalInt.empty());
     }
 
-    /** The brokers that hold the group, if its leader is there and nothing about them is under way. */
+    /** Returns the group's brokers if this broker is serving as the leader and no membership change is in progress. */
     public Optional<Set<Integer>> settledOn(int broker) {
         Shell shell = shell(broker);
         if (shell == null || !shell.partition().isServing() || !shell.core().isMembershipCommitted()) {
@@ -158,7 +161,7 @@ public final class SimulatedGroup {
                 : Optional.empty();
     }
 
-    /** The voters in the latest configuration of that member; empty if it is down. */
+    /** Returns the voters in the latest configuration of the broker's member, or an empty set if it is down. */
     public Set<Integer> votersOn(int broker) {
         Shell shell = shell(broker);
         return shell == null
@@ -168,22 +171,25 @@ public final class SimulatedGroup {
                         .collect(Collectors.toUnmodifiableSet());
     }
 
-    /** What the member there has applied; empty if it is down. */
+    /** Returns the state machine of the broker's member, or empty if it is down. */
     public Optional<StateMachine> stateOn(int broker) {
         return Optional.ofNullable(shell(broker)).map(shell -> shell.partition().stateMachine());
     }
 
-    /** A value that somebody wants appended. No other will ever be the same. */
+    /** Returns a new unique value to append. */
     public long nextValue() {
         return world.history.append(1);
     }
 
-    /** Of an entry that {@link #append} has made. */
+    /** Returns the value in an entry created by {@link #append}. */
     public static long valueOf(Entry entry) {
         return ByteBuffer.wrap(entry.payload().toByteArray()).getLong(RecordBatch.HEADER_SIZE);
     }
 
-    /** Asks the member there to append it: nothing comes of that if it does not lead, or has too much to do. */
+    /**
+     * Asks the broker's member to append the value. The request is dropped if the member is not the leader or is
+     * overloaded.
+     */
     public void append(int broker, long value) {
         Shell shell = shell(broker);
         if (shell != null) {
@@ -191,9 +197,9 @@ public final class SimulatedGroup {
         }
     }
 
-    // ------------------------------------------------------------------------------------------------- in the end
+    // Final checks
 
-    /** Whether there is a leader, and all its members have the same log, and have applied it. */
+    /** Returns whether the group has a leader and all members have applied identical logs. */
     public boolean isWhole() {
         List<Shell> group = world.group();
         return !group.isEmpty()
@@ -203,7 +209,7 @@ public final class SimulatedGroup {
                 && world.checks.areEqual(group);
     }
 
-    /** Somebody appends one more record. */
+    /** Appends one more batch through a client. */
     public void use() {
         clients.produce();
     }
@@ -212,7 +218,7 @@ public final class SimulatedGroup {
         return world.history.acknowledgedCount();
     }
 
-    /** Reads all records that there are at whoever serves; whether it could, to the end. */
+    /** Continues reading all records on the serving leader, and returns whether the end was reached. */
     public boolean isReadThrough() {
         return world.shells().stream()
                 .filter(shell -> shell.partition().isServing())

@@ -4,7 +4,10 @@ import io.millrace.partition.raft.HardState;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
-/** Where a member's hard state survives its crashes. A write that a crash interrupts may or may not be there after. */
+/**
+ * The simulated store for a member's hard state, which survives crashes. A write that is interrupted by a crash may or
+ * may not persist.
+ */
 final class SimulatedJournal {
     private HardState durable;
     private @Nullable HardState writing;
@@ -28,7 +31,7 @@ final class SimulatedJournal {
         }
     }
 
-    /** All that was written is gone, and this is in its place. */
+    /** Replaces the stored state and discards any write in progress. */
     void replace(HardState state) {
         durable = state;
         writing = null;

@@ -9,7 +9,10 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
 
-/** Carries messages late, twice, out of order or not at all, of all groups. What is on its way when a link is cut still arrives. */
+/**
+ * The network shared by all groups. It delays, duplicates, reorders and drops messages. Messages already in flight when
+ * a partition starts are still delivered.
+ */
 final class SimulatedNetwork {
     private record Link(NodeId from, NodeId to) {}
 
@@ -38,13 +41,17 @@ final class SimulatedNetwork {
         return cut.contains(new Link(from, to));
     }
 
-    /** All links work again, as well as these faults let them. */
+    /** Removes all partitions and applies the given message faults from now on. */
     void heal(Faults.Network from) {
         cut.clear();
         faults = from;
     }
 
-    /** @param receiver of that message, at the machine that it is sent to */
+    /**
+     * Sends a Raft message.
+     *
+     * @param receiver receives the message on the target machine
+     */
     void send(Message message, Consumer<Message> receiver) {
         Link link = new Link(message.from(), message.to());
         if (isLost(link)) {
@@ -59,7 +66,7 @@ final class SimulatedNetwork {
         }
     }
 
-    /** What is no message of a Raft group: it arrives once, or is lost. */
+    /** Sends a message that is not part of Raft. It is delivered at most once. */
     void sendOnce(NodeId from, NodeId to, Runnable arrival) {
         Link link = new Link(from, to);
         if (!isLost(link)) {

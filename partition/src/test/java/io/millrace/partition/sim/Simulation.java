@@ -8,9 +8,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
-/** Runs one seed after the other, each to its end, on several threads, until there are enough or one fails. */
+/** Runs consecutive seeds to completion on several threads, until a limit is reached or a seed fails. */
 final class Simulation {
-    /** What has happened in all seeds that are done. */
+    /** Statistics over all completed seeds. */
     static final class Totals {
         long seeds;
         long events;
@@ -45,8 +45,10 @@ final class Simulation {
     private volatile boolean stopped;
 
     /**
-     * @param clusters makes the one that a seed stands for
-     * @param steps before the faults end
+     * Creates the simulation.
+     *
+     * @param clusters creates the cluster for a seed
+     * @param steps the number of events before the faults end
      */
     Simulation(LongFunction<SimulatedCluster> clusters, long firstSeed, long steps) {
         this.clusters = clusters;
@@ -55,9 +57,10 @@ final class Simulation {
     }
 
     /**
-     * Runs seeds until {@code lastSeed} is done, or {@code enough}, or one has failed; those under way are finished.
+     * Runs seeds until {@code lastSeed} is done, {@code enough} returns true, or a seed fails. Seeds in progress are
+     * completed.
      *
-     * @return the failure of the lowest seed
+     * @return the failure with the lowest seed, if any
      */
     Optional<Failure> run(long lastSeed, int threads, BooleanSupplier enough) throws InterruptedException {
         List<Thread> workers = new ArrayList<>();
@@ -99,7 +102,7 @@ final class Simulation {
         }
     }
 
-    /** Reads the totals while nobody adds to them. */
+    /** Reads the totals under their lock. */
     <T> T totals(java.util.function.Function<Totals, T> reading) {
         synchronized (totals) {
             return reading.apply(totals);

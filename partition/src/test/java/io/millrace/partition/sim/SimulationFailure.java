@@ -1,6 +1,6 @@
 package io.millrace.partition.sim;
 
-/** A property that does not hold. */
+/** Thrown when a property is violated. */
 public final class SimulationFailure extends AssertionError {
     private static final long serialVersionUID = 1L;
 
@@ -11,7 +11,7 @@ public final class SimulationFailure extends AssertionError {
         this.property = property;
     }
 
-    /** The same with where and how it came about, for people. */
+    /** Wraps a failure and adds a description of the scenario and the latest events. */
     SimulationFailure(SimulationFailure cause, String story) {
         super(cause.getMessage() + "\n" + story, cause);
         this.property = cause.property;

@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** A group of Raft members keeps its promises, whatever happens around it. */
+/** Checks that a Raft group satisfies all properties under random faults. */
 class SimulationTest {
     private static final long STEPS = 10_000;
     private static final long SEEDS = Long.getLong("millrace.sim.seeds", 1_000);
     private static final int THREADS = Math.min(2, Runtime.getRuntime().availableProcessors());
 
     @Test
-    void everySeedKeepsAllPropertiesAndRecoversOnceTheFaultsEnd() throws InterruptedException {
+    void everySeedSatisfiesAllPropertiesAndRecovers() throws InterruptedException {
         Long only = Long.getLong("millrace.sim.seed");
         long first = only == null ? 1 : only;
         long last = only == null ? SEEDS : only;
@@ -23,7 +23,7 @@ class SimulationTest {
         double seconds = (System.nanoTime() - startNanos) / 1e9;
         simulation.totals(totals -> {
             System.out.printf(
-                    "%d seeds, %d events, %.1f h of virtual time, %d requests acknowledged, %d reads, %d times asleep, %.1f s, %.0f events/s%n%s%n",
+                    "%d seeds, %d events, %.1f h of virtual time, %d requests acknowledged, %d reads, " + "%d times quiesced, %.1f s, %.0f events/s%n%s%n",
                     totals.seeds,
                     totals.events,
                     totals.virtualHours(),
@@ -41,7 +41,7 @@ class SimulationTest {
     }
 
     @Test
-    void theSameSeedGivesTheSameHistory() {
+    void sameSeedGivesSameHistory() {
         for (long seed = 1; seed <= 20; seed++) {
             assertThat(historyOf(seed)).as("seed %s", seed).isEqualTo(historyOf(seed));
         }

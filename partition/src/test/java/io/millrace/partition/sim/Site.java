@@ -8,7 +8,7 @@ import java.util.SplittableRandom;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
-/** What all groups share: time, the network, and what has happened. */
+/** The state shared by all groups of a simulation: the timeline, the network and the trace. */
 final class Site {
     private static final int NOTES = 60;
 
@@ -16,17 +16,17 @@ final class Site {
     final Trace trace = new Trace(timeline);
     final FaultCounts counts = new FaultCounts();
     final SimulatedNetwork network;
-    /** Those that there are, or were. */
+    /** All groups, including those that have ended. */
     final List<World> groups = new ArrayList<>();
 
-    /** What matters for longer than the trace has room for; with the time. */
+    /** Timestamped notes about important events, which are retained longer than the trace. */
     private final ArrayDeque<String> notes = new ArrayDeque<>();
 
     Site(SplittableRandom random, Faults.Network faults) {
         this.network = new SimulatedNetwork(timeline, trace, counts, random, faults);
     }
 
-    /** Notes what happened to no group alone. */
+    /** Records an event that is not specific to one group. */
     void note(String what) {
         trace.world(what);
         notes.add(String.format(Locale.ROOT, "%13.3f  %s%n", timeline.nowMicros() / 1_000.0, what));
@@ -42,18 +42,26 @@ final class Site {
         }
     }
 
-    /** @param eventsMax so much does not happen until then, unless members keep themselves busy with nothing */
+    /**
+     * Runs until the condition holds, and otherwise fails with a liveness violation.
+     *
+     * @param eventsMax the event limit, which is exceeded only if members are in a busy loop
+     */
     void runUntil(Supplier<String> what, long deadlineMillis, long eventsMax, BooleanSupplier holds) {
         long patience = timeline.happened() + eventsMax;
         while (!holds.getAsBoolean()) {
             if (timeline.nowMillis() > deadlineMillis || timeline.happened() > patience) {
-                throw new SimulationFailure(Property.LIVENESS, "waited in vain for " + what.get());
+                throw new SimulationFailure(Property.LIVENESS, "timed out waiting for " + what.get());
             }
             next();
         }
     }
 
-    /** @param scenario is told, with what happened last, if something is found to be wrong */
+    /**
+     * Runs the action and adds a report with the latest events to any failure.
+     *
+     * @param scenario included in the report
+     */
     void telling(Object scenario, Runnable action) {
         try {
             action.run();

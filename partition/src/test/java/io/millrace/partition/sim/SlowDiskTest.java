@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Three members, of which one has a slow disk, in virtual time. */
+/** Simulates three members, one of which has a slow disk. */
 class SlowDiskTest {
     private static final Faults QUIET =
             new Faults("quiet", Faults.Network.GOOD, 0, 0, 1_000_000, Map.of(Fault.LINKS_HEALED, 1));
@@ -36,7 +36,7 @@ class SlowDiskTest {
         cluster.shell(member).disksTakeUpTo(SLOW_MICROS);
     }
 
-    /** The longest time that a request takes, of so many, one after the other. */
+    /** Returns the maximum latency of the given number of sequential requests. */
     private long longestMicros(int requests) {
         long longest = 0;
         for (int i = 0; i < requests; i++) {
@@ -48,19 +48,19 @@ class SlowDiskTest {
     }
 
     @Test
-    void aFollowerWithASlowDiskSlowsNobody() {
+    void slowFollowerDiskDoesNotAffectLatency() {
         NodeId leader = cluster.runUntilServed();
         long usual = longestMicros(500);
         slowDown(new NodeId(leader.value() % 3 + 1));
         long beside = longestMicros(500);
-        System.out.printf("longest of 500 requests: %d µs, beside a slow follower %d µs%n", usual, beside);
+        System.out.printf("maximum latency of 500 requests: %d µs normally, %d µs with a slow follower%n", usual, beside);
         assertThat(usual).isLessThan(15_000);
-        assertThat(beside).as("a sync takes the slow one up to 3 s").isLessThan(15_000);
+        assertThat(beside).as("a sync on the slow follower takes up to 3 s").isLessThan(15_000);
         assertThat(cluster.runUntilServed()).isEqualTo(leader);
     }
 
     @Test
-    void aLeaderWithASlowDiskHandsOverAndTheGroupIsAsFastAsBefore() {
+    void leaderWithSlowDiskTransfersLeadershipAndLatencyRecovers() {
         NodeId leader = cluster.runUntilServed();
         long term = cluster.shell(leader).core().term();
         slowDown(leader);
@@ -72,9 +72,9 @@ class SlowDiskTest {
         assertThat(next).isNotEqualTo(leader);
         assertThat(cluster.virtualMicros()).isLessThan(until);
         assertThat(cluster.shell(next).core().term())
-                .as("one election, and it was asked for")
+                .as("only one election, caused by the transfer")
                 .isEqualTo(term + 1);
         assertThat(longestMicros(500)).isLessThan(30_000);
-        assertThat(cluster.runUntilServed()).as("it stays there").isEqualTo(next);
+        assertThat(cluster.runUntilServed()).as("leadership stays with the new leader").isEqualTo(next);
     }
 }

@@ -2,15 +2,15 @@ package io.millrace.partition.sim;
 
 import io.millrace.partition.replica.RaftEvent;
 
-/** What a group's entries mean, for those who watch. Lost in a crash, and made again from the log and what it begins with. */
+/** A state machine that the checks can observe. It is lost in a crash and rebuilt from the snapshot and the log. */
 public interface StateMachine extends io.millrace.partition.raft.StateMachine {
-    /** 0 before the first. */
+    /** Returns the index of the last applied entry, or 0. */
     long appliedIndex();
 
-    /** Of the whole state; equal states have equal hashes, in every JVM. */
+    /** Returns a hash of the whole state. Equal states have equal hashes in every JVM. */
     long hash();
 
-    /** Whoever owns the machine hears what Raft says of the log. */
+    /** Notifies the state machine's owner of a Raft event. */
     default void heard(RaftEvent event) {}
 
     static StateMachine ofPartition() {

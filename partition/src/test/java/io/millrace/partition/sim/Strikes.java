@@ -9,7 +9,10 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 
-/** Does now and then what a mix of faults names, and counts it. What befalls the network is the same whoever uses it. */
+/**
+ * The base class of fault injectors. It periodically injects a fault from a profile and counts it, and implements the
+ * network faults.
+ */
 abstract class Strikes {
     final SplittableRandom random;
     private final Site site;
@@ -27,7 +30,7 @@ abstract class Strikes {
                 faults.strikes().values().stream().mapToInt(weight -> weight).sum();
     }
 
-    /** @return whether it could be done */
+    /** Injects the fault, and returns whether that was possible. */
     abstract boolean strike(Fault fault);
 
     void start() {
@@ -70,7 +73,7 @@ abstract class Strikes {
 
     final boolean healLinks() {
         site.network.heal(faults.network());
-        site.note("all links work");
+        site.note("network healed");
         return true;
     }
 
@@ -88,7 +91,7 @@ abstract class Strikes {
                 }
             }
         }
-        site.note("apart from the others: " + side);
+        site.note("partitioned from the others: " + side);
         return true;
     }
 

@@ -2,7 +2,10 @@ package io.millrace.partition.sim;
 
 import java.util.PriorityQueue;
 
-/** Virtual time: what is to happen, in the order of time and, at one moment, of being scheduled. */
+/**
+ * The event queue that defines virtual time. Events run in time order, and simultaneous events in the order in which
+ * they were scheduled.
+ */
 final class Timeline {
     private record Event(long micros, long sequence, Runnable action) implements Comparable<Event> {
         @Override
@@ -25,7 +28,7 @@ final class Timeline {
         return nowMicros / 1_000;
     }
 
-    /** How much has happened so far. */
+    /** Returns the number of events that have run. */
     long happened() {
         return happened;
     }
@@ -38,7 +41,7 @@ final class Timeline {
         events.add(new Event(Math.max(nowMicros, micros), sequence++, action));
     }
 
-    /** Lets the next thing happen; there always is one, because nodes and clients never end. */
+    /** Runs the next event. The queue is never empty, because nodes and clients always schedule more. */
     void next() {
         Event event = events.remove();
         nowMicros = event.micros();

@@ -13,16 +13,16 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last events, for people, and a hash over all, to tell whether two runs are the same. Lines are made only when asked
- * for.
+ * The latest events for failure reports, and a hash of all events for comparing runs. Lines are formatted only on
+ * request.
  */
 final class Trace {
     private static final int LINES = 80;
 
     /**
-     * How a member stood after an event.
+     * The state of a member after an event.
      *
-     * @param group empty if there is no other
+     * @param group the name of the group, or empty if the simulation has only one
      */
     record Standing(String group, Role role, long term, long lastIndex, long durableIndex, long commitIndex) {
         @Override
@@ -32,17 +32,21 @@ final class Trace {
         }
     }
 
-    /** How a member is, as its column shows it. */
+    /** The status of a member, as shown in its column. */
     enum Lane {
         UP,
         PAUSED,
         DOWN
     }
 
-    /** A message that will not arrive. */
+    /** A lost message. */
     record Lost(Message message) {}
 
-    /** @param lanes of all members at that moment */
+    /**
+     * One event.
+     *
+     * @param lanes the status of all members at that time
+     */
     record Line(
             long micros,
             @Nullable NodeId node,
@@ -60,14 +64,14 @@ final class Trace {
     private final @Nullable Line[] lines = new Line[LINES];
     private int count;
     private long hash;
-    /** Replaced when something changes, so that lines can share it. */
+    /** Copied on write, so that lines can share it. */
     private Map<NodeId, Lane> lanes = Map.of();
 
     Trace(Timeline timeline) {
         this.timeline = timeline;
     }
 
-    /** A member stepped, and now stands like this. */
+    /** Records a step of a member and its resulting state. */
     void at(NodeId node, Object what, Standing standing) {
         at(node, HAPPENS, what, standing);
     }
@@ -79,7 +83,7 @@ final class Trace {
         mix(standing.lastIndex() + (standing.durableIndex() << 20) + (standing.commitIndex() << 40));
     }
 
-    /** Something befell a member, which may be down. */
+    /** Records a fault that affects a member, which may be down. */
     void befell(NodeId node, Object what) {
         add(new Line(timeline.nowMicros(), node, BEFALLS, what, null, lanes));
     }
@@ -88,12 +92,12 @@ final class Trace {
         world(new Lost(message));
     }
 
-    /** Something happened to the world. */
+    /** Records an event that is not specific to one member. */
     void world(Object what) {
         add(new Line(timeline.nowMicros(), null, ' ', what, null, lanes));
     }
 
-    /** From now on a member is like this. */
+    /** Sets the status of a member. */
     void lane(NodeId node, Lane lane) {
         Map<NodeId, Lane> changed = new TreeMap<>(lanes);
         changed.put(node, lane);
@@ -117,7 +121,7 @@ final class Trace {
         return hash;
     }
 
-    /** The last of them as a {@link SequenceChart}. */
+    /** Returns the latest events as a {@link SequenceChart}. */
     @Override
     public String toString() {
         List<Line> last = new ArrayList<>();

@@ -8,8 +8,9 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Groups whose records count before they are forced (decision 013), on machines that lose power: at most a minority of the voters is away,
- * or has less than it confirmed, at a time; and who comes back finds that the others have elected. Then all holds that holds of forced records.
+ * Simulates power failures in groups that acknowledge records before the fsync (decision 013). At any time, at most a
+ * minority of the voters is down or missing acknowledged records, and a member restarts only after the others have
+ * elected a leader. Under these conditions, all properties must hold as they do with flushed records.
  */
 @Tag("slow")
 class UnforcedRecordsTest {
@@ -18,7 +19,7 @@ class UnforcedRecordsTest {
     private static final int THREADS = 2;
     private static final long NEVER_MICROS = 1L << 50;
 
-    /** No slow disks: with them, elections take longer than machines need to come back. */
+    /** Excludes slow disks, with which an election can take longer than a reboot. */
     private static final Faults POWER = new Faults(
             "power",
             new Faults.Network(0.01, 0.01, 0, 5_000, 0, true),
@@ -53,7 +54,7 @@ class UnforcedRecordsTest {
     }
 
     @Test
-    void whatAMinorityLosesTheGroupKeeps() throws InterruptedException {
+    void groupKeepsRecordsLostByMinority() throws InterruptedException {
         Simulation simulation = new Simulation(UnforcedRecordsTest::cluster, 1, EVENTS);
         assertThat(simulation.run(SEEDS, THREADS, () -> false).map(Simulation.Failure::cause))
                 .isEmpty();

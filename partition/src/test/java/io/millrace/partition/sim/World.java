@@ -14,9 +14,9 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 
-/** What all members of a group share: time, network, conditions, and those who watch. */
+/** The state shared by all members of a simulated group: time, network, faults and checks. */
 final class World {
-    /** Of the group; empty if there is no other. */
+    /** The name of the group, or empty if the simulation has only one. */
     final String name;
 
     final Scenario scenario;
@@ -37,7 +37,7 @@ final class World {
     private final NavigableSet<NodeId> founders;
     private NavigableSet<NodeId> target = new TreeSet<>();
 
-    /** A group that is alone, each of its members on a machine of its own. */
+    /** Creates the only group of a simulation, with each member on its own machine. */
     static World alone(
             Scenario scenario,
             Conduct conduct,
@@ -55,8 +55,10 @@ final class World {
     }
 
     /**
-     * @param machines that a member may be on, one on each
-     * @param founders who votes when the group is made
+     * Creates a group.
+     *
+     * @param machines the machines that can each host one member
+     * @param founders the bootstrap voters
      */
     World(
             String name,
@@ -97,17 +99,17 @@ final class World {
         });
     }
 
-    /** Who shall be the group's members, as was said last; empty: whoever they are. */
+    /** Returns the latest target voters, or an empty set if none were set. */
     NavigableSet<NodeId> target() {
         return target;
     }
 
     void setTarget(NavigableSet<NodeId> voters) {
         target = voters;
-        trace.world("shall be the members: " + voters);
+        trace.world("target voters: " + voters);
     }
 
-    /** Where others are on the same machines, those have the say. */
+    /** Updates a member's status in the trace. On shared machines, the broker does that instead. */
     void lane(NodeId node, Trace.Lane lane) {
         if (name.isEmpty()) {
             trace.lane(node, lane);
@@ -122,7 +124,7 @@ final class World {
         return faults.strikes().containsKey(Fault.POWER_FAILURE) && random.nextInt(5) == 0;
     }
 
-    /** All that run. */
+    /** Returns the shells of all running members. */
     List<Shell> shells() {
         List<Shell> shells = new ArrayList<>();
         for (Member member : members.values()) {
@@ -134,7 +136,9 @@ final class World {
         return shells;
     }
 
-    /** The members of the group as its last leader sees it: who was removed need not have the log. */
+    /**
+     * Returns the running members in the latest leader's configuration. Removed members do not need to have the log.
+     */
     List<Shell> group() {
         return shells().stream()
                 .filter(Shell::believesToLead)
@@ -145,7 +149,7 @@ final class World {
                 .orElse(List.of());
     }
 
-    /** Who voted when the group was made. */
+    /** Returns the bootstrap membership. */
     Membership founding() {
         return Membership.ofVoters(founders);
     }

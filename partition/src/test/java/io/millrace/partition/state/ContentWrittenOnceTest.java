@@ -20,9 +20,10 @@ import net.jqwik.api.statistics.Statistics;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@link ReplicasOfWrites} with records that are compared by content, and leaders that are lost between a digest and its records. Each
- * content is in the log once, each record is where its client was told, and replicas that know of the same entries have the same history;
- * the more so if records are compared now and then only, and not by all replicas at once.
+ * Runs the {@link ReplicasOfWrites} simulation with content deduplication, including leaders that fail between a digest
+ * and its records. It checks that each content is in the log once, that each record has the offset reported to its
+ * client, and that replicas with the same entries have the same state. A second property switches deduplication on and
+ * off, at different times on different replicas.
  */
 class ContentWrittenOnceTest {
     private static final int STEPS = 400;
@@ -33,10 +34,10 @@ class ContentWrittenOnceTest {
             new WriteVerdict.Refused(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD);
 
     /**
-     * A digest, or the records that it is about, or records without one.
+     * A digest, the records it describes, or records without a digest.
      *
-     * @param compared whether the records have a digest
-     * @param batch of the records, as it is in the log
+     * @param deduplicated whether the records have a digest
+     * @param batch the batch header of the records, as it appears in the log
      */
     private record Part(
             @Nullable Digest digest, List<ContentHash> records, boolean compared, @Nullable ProducerBatch batch)
@@ -48,25 +49,25 @@ class ContentWrittenOnceTest {
     }
 
     @Property(tries = 300)
-    void whateverIsWrittenAgainIsInTheLogOnce(@ForAll long seed) {
+    void duplicateContentIsWrittenOnce(@ForAll long seed) {
         World world = new World(new Random(seed), false);
         world.run(STEPS);
-        Statistics.label("there were duplicates in part, repetitions of these, and leaders changed")
+        Statistics.label("partial duplicates, retries of them, and leader changes occurred")
                 .collect(world.inPart > 2 && world.repeatedInPart > 0 && world.elections > 2)
                 .coverage(coverage -> coverage.check(true).percentage(share -> share > 50));
     }
 
     @Property(tries = 300)
-    void whatIsComparedNowAndThenIsWrittenOnceAmongThat(@ForAll long seed) {
+    void contentIsWrittenOnceWhileDeduplicationIsToggled(@ForAll long seed) {
         World world = new World(new Random(seed), true);
         world.run(STEPS);
-        Statistics.label("leaders of both kinds wrote, and there were duplicates in part")
+        Statistics.label("leaders wrote with and without deduplication, and partial duplicates occurred")
                 .collect(world.inPart > 0 && world.plain > 2)
                 .coverage(coverage -> coverage.check(true).percentage(share -> share > 30));
     }
 
     private static final class World extends ReplicasOfWrites<Part> {
-        /** Of each client's next batch. */
+        /** The records of each client's next batch. */
         private final List<List<ContentHash>> unheardOf =
                 new ArrayList<>(Collections.nCopies(CLIENTS, List.of(new ContentHash(0, 0))));
 
@@ -122,7 +123,7 @@ class ContentWrittenOnceTest {
                 return;
             }
             if (nowAndThen && verdict.equals(TOO_OLD)) {
-                // What its records are duplicates of, this leader has not compared: see
+                // This leader has no hashes for the records that the batch duplicated. See
                 // SequenceVerdict.DuplicateTooOld.
                 goOn(client, batch);
                 return;
@@ -132,7 +133,7 @@ class ContentWrittenOnceTest {
             assertThat(settled.repeated()).isTrue();
             repeatedInPart += settled.duplicates().isEmpty() ? 0 : 1;
             boolean everythingIsCommitted = !hasProposed() && leader.commitIndex == leader.log.size();
-            if (everythingIsCommitted && random.nextBoolean()) { // else the answer is lost, or is not due
+            if (everythingIsCommitted && random.nextBoolean()) { // otherwise the response is lost or not yet sent
                 if (!nowAndThen) {
                     checkTold(leader, records, settled);
                 }
@@ -174,7 +175,7 @@ class ContentWrittenOnceTest {
             }
         }
 
-        /** One to four, some of them new. */
+        /** Returns one to four records, some of them new. */
         private List<ContentHash> records() {
             newest += random.nextInt(3);
             return random.ints(1 + random.nextInt(4), Math.max(0, newest - 10), newest + 2)

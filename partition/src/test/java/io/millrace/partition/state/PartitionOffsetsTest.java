@@ -12,7 +12,7 @@ import net.jqwik.api.Property;
 
 class PartitionOffsetsTest {
     @Example
-    void theHighWatermarkFollowsTheCommitAndNotTheLog() {
+    void highWatermarkFollowsTheCommitIndexNotTheLogEnd() {
         PartitionOffsets offsets = new PartitionOffsets(0, 0, 0);
         offsets.appended(1, 0); // a leader's no-op
         offsets.appended(2, 5);
@@ -24,7 +24,7 @@ class PartitionOffsetsTest {
     }
 
     @Example
-    void afterARestartACommitBelowTheEndThatWasFoundIsResolvedByTheLog() {
+    void commitBelowTheRecoveredLogEndIsResolvedFromTheLog() {
         PartitionOffsets offsets = new PartitionOffsets(10, 100, 0);
         assertThat(offsets.committed(8)).isEmpty();
         offsets.base(8, 80);
@@ -33,7 +33,7 @@ class PartitionOffsetsTest {
     }
 
     @Example
-    void afterACutBelowWhatIsKnownTheEndIsAskedOfTheLog() {
+    void truncationBelowTrackedEntriesIsResolvedFromTheLog() {
         PartitionOffsets offsets = new PartitionOffsets(10, 100, 0);
         assertThat(offsets.truncated(7)).isFalse();
         offsets.base(6, 60);
@@ -43,18 +43,18 @@ class PartitionOffsetsTest {
     }
 
     @Example
-    void aCommittedEntryIsNeverCut() {
+    void truncatingACommittedEntryFails() {
         PartitionOffsets offsets = new PartitionOffsets(0, 0, 0);
         offsets.appended(1, 1);
         offsets.committed(1);
         assertThatThrownBy(() -> offsets.truncated(1)).isInstanceOf(IllegalStateException.class);
     }
 
-    /** Against the plainest model: a list of what follows each entry. */
+    /** Compares against a simple model: a list of the offset after each entry. */
     @Property(tries = 500)
-    void itKnowsWhatAPlainListKnows(@ForAll long seed) {
+    void matchesTheListModel(@ForAll long seed) {
         Random random = new Random(seed);
-        List<Long> model = new ArrayList<>(List.of(0L)); // model.get(index) follows entry index
+        List<Long> model = new ArrayList<>(List.of(0L)); // model.get(index) is the offset after that entry
         for (int i = random.nextInt(20); i > 0; i--) {
             model.add(last(model) + random.nextInt(3));
         }

@@ -36,7 +36,7 @@ class ProducerTableTest {
         offset += batch.recordCount();
     }
 
-    /** What is accepted counts as proposed. */
+    /** Checks a batch and records it as proposed if it is accepted. */
     private static SequenceVerdict propose(ProducerTable table, ProducerBatch batch, long baseOffset) {
         SequenceVerdict verdict = table.verdictOn(batch);
         if (verdict == Accepted.ACCEPTED) {
@@ -52,7 +52,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void aSequenceBeginsWithZeroAndGoesOnWithoutGaps() {
+    void sequenceStartsAtZeroAndHasNoGaps() {
         assertThat(verdict(batch(7, 0, 3, 1))).isEqualTo(UnknownProducer.UNKNOWN_PRODUCER);
         append(batch(7, 0, 0, 10));
         assertThat(verdict(batch(7, 0, 10, 5))).isEqualTo(Accepted.ACCEPTED);
@@ -61,7 +61,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void anyOfTheLastSixteenBatchesIsFoundAgainWithItsOffset() {
+    void lastSixteenBatchesAreRecognizedWithTheirOffsets() {
         for (int i = 0; i < 18; i++) {
             append(batch(7, 0, i * 10, 10));
         }
@@ -74,7 +74,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void aRepetitionThatIsCutDifferentlyIsNotTakenForTheOriginal() {
+    void retryWithDifferentBoundariesDoesNotMatchTheOriginal() {
         append(batch(7, 0, 0, 10));
         assertThat(verdict(batch(7, 0, 0, 5))).isEqualTo(DuplicateTooOld.DUPLICATE_TOO_OLD);
         assertThat(verdict(batch(7, 0, 5, 10))).isEqualTo(new OutOfOrder(10));
@@ -82,7 +82,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void aLaterEpochBeginsAnewAndFencesTheEarlier() {
+    void newerEpochRestartsTheSequenceAndFencesTheOlderOne() {
         append(batch(7, 0, 0, 10));
         assertThat(verdict(batch(7, 2, 10, 1))).isEqualTo(new OutOfOrder(0));
         append(batch(7, 2, 0, 1));
@@ -93,12 +93,12 @@ class ProducerTableTest {
     }
 
     @Example
-    void afterTheLastSequenceComesZero() {
+    void sequenceWrapsAroundToZero() {
         append(batch(7, 0, LAST_SEQUENCE - 4, 5));
         assertThat(verdict(batch(7, 0, 0, 2))).isEqualTo(Accepted.ACCEPTED);
         append(batch(7, 0, 0, 2));
-        append(batch(7, 0, 2, LAST_SEQUENCE - 4)); // and nearly all the way around
-        append(batch(7, 0, LAST_SEQUENCE - 2, 6)); // across the end
+        append(batch(7, 0, 2, LAST_SEQUENCE - 4)); // up to just before the wraparound
+        append(batch(7, 0, LAST_SEQUENCE - 2, 6)); // across the wraparound
         assertThat(verdict(batch(7, 0, 3, 1))).isEqualTo(Accepted.ACCEPTED);
         assertThat(verdict(batch(7, 0, LAST_SEQUENCE - 2, 6))).isEqualTo(new Duplicate(7L + LAST_SEQUENCE - 4));
         assertThat(verdict(batch(7, 0, 4, 1))).isEqualTo(new OutOfOrder(3));
@@ -106,7 +106,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void whatIsProposedCountsBeforeTheLogHasIt() {
+    void proposedBatchesCountBeforeTheyAreAppended() {
         assertThat(propose(table, batch(7, 0, 0, 3), 0)).isEqualTo(Accepted.ACCEPTED);
         assertThat(propose(table, batch(7, 0, 3, 3), 3)).isEqualTo(Accepted.ACCEPTED);
         assertThat(propose(table, batch(7, 0, 0, 3), 6)).isEqualTo(new Duplicate(0));
@@ -117,7 +117,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void whatIsCutOffMayBeWrittenAnew() {
+    void truncatedBatchesCanBeWrittenAgain() {
         append(batch(7, 0, 0, 3));
         append(batch(7, 0, 3, 3));
         append(batch(7, 1, 0, 3));
@@ -129,7 +129,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void ofTooManyProducersTheOneThatWroteLongestAgoIsForgotten() {
+    void leastRecentlyActiveProducerIsEvictedAtTheLimit() {
         ProducerTable small = new ProducerTable(2);
         small.appended(1, batch(1, 0, 0, 1), 0, 0);
         small.appended(2, batch(2, 0, 0, 1), 1, 0);
@@ -142,7 +142,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void whoHasNotWrittenForLongIsForgotten() {
+    void idleProducerExpires() {
         append(batch(7, 0, 0, 3));
         table.timed(++index, new LogTime(100, 0));
         append(batch(8, 0, 0, 3));
@@ -161,7 +161,7 @@ class ProducerTableTest {
     }
 
     @Example
-    void bytesThatAreNoTableAreRefused() {
+    void malformedBytesAreRejected() {
         append(batch(7, 0, 0, 3));
         append(batch(8, 0, 0, 3));
         table.timed(++index, new LogTime(100, 0));
@@ -177,9 +177,9 @@ class ProducerTableTest {
         assertThatIllegalArgumentException().isThrownBy(() -> ProducerTable.fromBytes(newer));
     }
 
-    /** Against the plainest model: the log itself, read from its beginning each time. */
+    /** Compares against a simple model that replays the whole log for every query. */
     @Property(tries = 300)
-    void itKnowsWhatTheLogKnows(@ForAll long seed) {
+    void matchesTheLogReplayModel(@ForAll long seed) {
         Random random = new Random(seed);
         int producersMax = 1 + random.nextInt(4);
         ProducerTable tried = new ProducerTable(producersMax);
@@ -195,7 +195,7 @@ class ProducerTableTest {
                 }
                 case 2 -> {
                     long index = Math.max(model.lastIndex(), committed) + 1;
-                    millis += random.nextInt(10) - 2; // now and then the leader is one whose clock is behind
+                    millis += random.nextInt(10) - 2; // sometimes the leader's clock is behind
                     LogTime time = new LogTime(millis, millis - random.nextInt(20));
                     tried.timed(index, time);
                     model.tell(index, time);
@@ -237,7 +237,7 @@ class ProducerTableTest {
     private static final class Model {
         record Logged(long index, ProducerBatch batch, long offset) {}
 
-        /** @param batchesBefore in the log */
+        /** @param batchesBefore the number of batches that precede this entry in the log */
         record Told(long index, int batchesBefore, LogTime time) {}
 
         final List<Logged> log = new ArrayList<>();
@@ -281,7 +281,7 @@ class ProducerTableTest {
             return prefix;
         }
 
-        /** Often the right one, often one that was there before, sometimes nonsense. */
+        /** Returns a batch that is often the next one, often a retry, and sometimes invalid. */
         ProducerBatch anyBatch(Random random) {
             if (!log.isEmpty() && random.nextInt(3) == 0) {
                 return log.get(Math.max(0, log.size() - 1 - random.nextInt(10))).batch();
@@ -324,7 +324,7 @@ class ProducerTableTest {
                     : new OutOfOrder(expected);
         }
 
-        /** Of each producer that is not forgotten, its batches of the latest epoch. */
+        /** Returns the batches of the latest epoch for each producer that is still tracked. */
         private Map<Long, List<Logged>> remembered() {
             LinkedHashMap<Long, List<Logged>> producers = new LinkedHashMap<>();
             for (int position = 0; position <= log.size(); position++) {
@@ -346,7 +346,7 @@ class ProducerTableTest {
             return producers;
         }
 
-        /** By what the log tells between the batch before this position and the one at it. */
+        /** Expires producers according to the time entries directly before the batch at this position. */
         private void forgetOld(Map<Long, List<Logged>> producers, int position) {
             for (int i = 0; i < times.size(); i++) {
                 Told told = times.get(i);

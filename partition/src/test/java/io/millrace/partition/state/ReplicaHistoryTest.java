@@ -20,7 +20,7 @@ class ReplicaHistoryTest {
     }
 
     @Example
-    void withAnEmptyLogItIsCompleteAtOnce() {
+    void emptyLogIsLoadedImmediately() {
         ReplicaHistory history = new ReplicaHistory(0);
         assertThat(history.isComplete()).isFalse();
         history.restored(new WriteHistory(Optional.empty()), 0);
@@ -28,7 +28,7 @@ class ReplicaHistoryTest {
     }
 
     @Example
-    void onlyWhatIsCommittedIsRead() {
+    void onlyCommittedEntriesAreReplayed() {
         ReplicaHistory history = new ReplicaHistory(10);
         history.committed(4);
         assertThat(history.toRead()).isEmpty();
@@ -43,9 +43,9 @@ class ReplicaHistoryTest {
         assertThat(history.toRead()).contains(new Range(5, 10));
     }
 
-    /** Found by WrittenOnceTest: a snapshot of entry 5's table called itself that of entry 2, and 3 was applied twice. */
+    /** Regression test: a snapshot of the state at entry 5 was labeled as entry 2, so entry 3 was applied twice. */
     @Example
-    void whatASnapshotKnewToBeCommittedStaysKnown() {
+    void commitIndexNeverFallsBelowTheSnapshotIndex() {
         ReplicaHistory history = new ReplicaHistory(5);
         history.restored(new WriteHistory(Optional.empty()), 5);
         history.committed(2);
@@ -53,7 +53,7 @@ class ReplicaHistoryTest {
     }
 
     @Example
-    void whatWasFoundAndIsCutOffIsNotWaitedFor() {
+    void loadingDoesNotWaitForTruncatedEntries() {
         ReplicaHistory history = new ReplicaHistory(10);
         history.restored(new WriteHistory(Optional.empty()), 4);
         history.committed(4);
@@ -64,9 +64,12 @@ class ReplicaHistoryTest {
         assertThat(history.complete().producerCount()).isEqualTo(1);
     }
 
-    /** Whatever is known, read, committed or cut off in whatever order, it ends as if it had seen the log from its start. */
+    /**
+     * For any order of restores, replays, commits and truncations, the final state equals that of replaying the whole
+     * log.
+     */
     @Property(tries = 300)
-    void itEndsWithTheHistoryOfTheWholeLog(@ForAll long seed) {
+    void finalStateMatchesAFullReplay(@ForAll long seed) {
         Random random = new Random(seed);
         List<Logged> log = new ArrayList<>(); // log.get(i) is entry i + 1
         for (int i = random.nextInt(20); i > 0; i--) {
@@ -76,7 +79,7 @@ class ReplicaHistoryTest {
         int snapshotAt = random.nextInt(committedBefore + 1);
         List<Logged> snapshot = List.copyOf(log.subList(0, snapshotAt));
         ReplicaHistory history = new ReplicaHistory(log.size());
-        int committed = committedBefore; // of which it does not hear at once
+        int committed = committedBefore; // the loader does not know this yet
         boolean restored = false;
         for (int step = 0; step < 60; step++) {
             switch (random.nextInt(5)) {

@@ -10,10 +10,11 @@ import java.util.Random;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Three replicas with logs that may differ, leaders that come and go by Raft's rules, restarts, lost answers, and clients
- * that send each batch until they hear that it is written. What is in the entries, and must hold of them, a test says.
+ * A randomized simulation of three replicas with diverging logs, leader changes by Raft's rules, restarts and lost
+ * responses. Clients retry each batch until it is acknowledged. Subclasses define the entry contents and the
+ * invariants.
  *
- * @param <C> what is in an entry
+ * @param <C> the content of an entry
  */
 abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
     private static final int REPLICAS = 3;
@@ -23,7 +24,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
         int recordCount();
     }
 
-    /** @param content null for a leader's first entry */
+    /** @param content null for a leader's no-op entry */
     record Entry<C extends Content>(long term, @Nullable C content, long offset) {
         long nextOffset() {
             return content == null ? offset : offset + content.recordCount();
@@ -34,7 +35,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
         final List<Entry<C>> log = new ArrayList<>();
         ReplicaHistory history = new ReplicaHistory(0);
         private boolean restored;
-        /** How it compares records by content since it was started. */
+        /** The deduplication limits that this replica was started with. */
         Optional<DedupBounds> ownBounds = bounds;
 
         private byte[] snapshot = new WriteHistory(bounds).toBytes();
@@ -61,7 +62,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
             }
         }
 
-        /** How much of its log is committed, it will hear from a leader, or find out as one. */
+        /** Restarts the replica. It relearns the commit index from a leader, or by becoming one. */
         private void restart() {
             commitIndex = 0;
             history = new ReplicaHistory(log.size());
@@ -110,7 +111,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
     }
 
     final Random random;
-    /** Of replicas that are started from now on. */
+    /** The limits for replicas that start from now on. */
     Optional<DedupBounds> bounds;
 
     final List<Replica> replicas = new ArrayList<>();
@@ -135,7 +136,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
 
     abstract Optional<Logged> logged(long index, Entry<C> entry);
 
-    /** The client sends what it has not heard of yet. */
+    /** Sends the client's unacknowledged batch. */
     abstract void send(Client client, Replica leader);
 
     abstract void check();
@@ -148,7 +149,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
         healAndWriteOnce();
     }
 
-    /** The next entry of the leader's log, some time. */
+    /** Queues an entry to be appended to the leader's log later. */
     final void propose(C content) {
         proposed.add(new Entry<>(term, content, proposedOffset));
         proposedOffset += content.recordCount();
@@ -176,7 +177,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
         }
     }
 
-    /** Without further trouble, whoever leads goes on with every client. */
+    /** Checks that, without further faults, every electable replica makes progress for every client. */
     private void healAndWriteOnce() {
         for (Replica candidate : replicas) {
             int already = elections;
@@ -184,7 +185,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
                 elect(candidate);
             }
             if (elections == already) {
-                continue; // its log is too old
+                continue; // its log is not up to date
             }
             List<Integer> before =
                     clients.stream().map(client -> client.written).toList();
@@ -211,7 +212,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
         }
     }
 
-    /** §5.4.1: whoever votes has no later log. */
+    /** Elects the candidate if its log is at least as up to date as the voter's (Raft §5.4.1). */
     private void elect(Replica candidate) {
         Replica voter = replicas.get(random.nextInt(REPLICAS));
         boolean upToDate = candidate.lastTerm() > voter.lastTerm()
@@ -266,7 +267,7 @@ abstract class ReplicasOfWrites<C extends ReplicasOfWrites.Content> {
         }
     }
 
-    /** §5.4.2: what a majority has, if it is of the leader's own term. */
+    /** Commits the entries of the leader's term that a majority has (Raft §5.4.2). */
     private void commit() {
         Replica from = leader;
         if (from == null) {

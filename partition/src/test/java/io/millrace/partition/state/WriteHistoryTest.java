@@ -38,7 +38,7 @@ class WriteHistoryTest {
         return history.propose(batch, letters.length(), contents(letters), end, now);
     }
 
-    /** As a leader does with what it is to append. */
+    /** Appends a digest and its records, as a leader would. */
     private void append(Optional<ProducerBatch> batch, String written, int leftOut) {
         Digest digest = new Digest(
                 now,
@@ -54,7 +54,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void whichRecordsWereLeftOutIsForgottenWithTheWindow() {
+    void retryOfAPartialDuplicateIsTooOldOnceDeduplicationIsOff() {
         append(Optional.empty(), "a", 0);
         append(batch(0, 2), "b", 1);
         append(batch(2, 1), "c", 0);
@@ -73,20 +73,20 @@ class WriteHistoryTest {
     }
 
     @Example
-    void aContentIsWrittenOnceWhereverItComesAgain() {
+    void duplicateContentIsDetectedWithinAndAcrossRequests() {
         assertThat(propose(Optional.empty(), "aab")).isEqualTo(new Append(0, List.of(at(1, 0))));
         append(Optional.empty(), "ab", 1);
         assertThat(propose(Optional.empty(), "bca")).isEqualTo(new Append(2, List.of(at(0, 1), at(2, 0))));
-        // Before the log has it, too.
+        // Proposed records are detected too.
         assertThat(history.propose(Optional.empty(), 1, contents("c"), 3, now))
                 .isEqualTo(new Settled(-1, false, List.of(at(0, 2))));
         history.abandonProposed();
         assertThat(propose(Optional.empty(), "c")).isEqualTo(new Append(2, List.of()));
     }
 
-    /** A clock was a day ahead, and is right again. */
+    /** The clock was a day ahead and has been corrected. */
     @Example
-    void whatIsOfTomorrowIsNotOfThisMinute() {
+    void recordStampedInTheFutureIsOutsideTheWindow() {
         now += 86_400_000;
         append(Optional.empty(), "a", 0);
         now -= 86_400_000;
@@ -94,7 +94,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void aNumberedBatchThatIsSentAgainHearsWhatItHeardAtFirst() {
+    void retriedBatchGetsTheOriginalResult() {
         append(Optional.empty(), "ab", 0);
         assertThat(propose(batch(0, 4), "cabd")).isEqualTo(new Append(2, List.of(at(1, 0), at(2, 1))));
         append(batch(0, 4), "cd", 2);
@@ -106,7 +106,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void aNumberedBatchOfNothingNewMovesItsProducerAllTheSame() {
+    void batchOfOnlyDuplicatesStillAdvancesTheSequence() {
         append(Optional.empty(), "ab", 0);
         assertThat(propose(batch(0, 2), "ba")).isEqualTo(new Append(-1, List.of(at(0, 1), at(1, 0))));
         append(batch(0, 2), "", 2);
@@ -116,7 +116,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void whatWasWrittenAnewSinceIsNotTakenForTheFirstAttempts() {
+    void retryIsTooOldIfItsRecordsWereWrittenAgainSince() {
         append(Optional.empty(), "a", 0);
         append(batch(0, 2), "b", 1); // a, b
         now += 2_000;
@@ -127,7 +127,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void recordsAreForgottenByTimeAndByCount() {
+    void recordsExpireByAgeAndByCount() {
         append(Optional.empty(), "a", 0);
         now += 1_000;
         assertThat(propose(Optional.empty(), "a")).isInstanceOf(Settled.class);
@@ -142,13 +142,13 @@ class WriteHistoryTest {
     }
 
     @Example
-    void aDigestMeansNothingWithoutItsRecords() {
+    void digestWithoutItsRecordsHasNoEffect() {
         history.appended(new Logged.Digested(1, 1, new Digest(now, 0, contents("a"), List.of())));
         history.committed(1);
         assertThat(propose(Optional.empty(), "a")).isEqualTo(new Append(0, List.of()));
         history.abandonProposed();
 
-        // The leader was lost; the next one has other records.
+        // The leader failed, and its successor writes different records.
         WriteHistory next = WriteHistory.fromBytes(history.committedCopy().toBytes(), LARGE);
         next.appended(new Logged.Digested(3, 1, new Digest(now, 0, contents("b"), List.of())));
         next.appended(records(4, 0, 1));
@@ -157,7 +157,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void aSnapshotBetweenADigestAndItsRecordsHasTheDigest() {
+    void snapshotBetweenADigestAndItsRecordsIncludesTheDigest() {
         append(Optional.empty(), "a", 0);
         history.appended(new Logged.Digested(++index, 1, new Digest(now, 1, contents("b"), List.of())));
         history.committed(index);
@@ -169,7 +169,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void recordsThatNobodyComparedCountAndAreNeverFound() {
+    void unhashedRecordsOccupyTheWindowButNeverMatch() {
         append(Optional.empty(), "a", 0);
         history.appended(records(++index, end, 2));
         end += 2;
@@ -183,7 +183,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void recordsThatNobodyComparedAndThatMayBeCutOffDoNotShowInACopy() {
+    void uncommittedUnhashedRecordsAreNotInTheCommittedCopy() {
         WriteHistory other = new WriteHistory(LARGE);
         for (WriteHistory each : List.of(history, other)) {
             each.appended(records(1, 0, 2));
@@ -199,7 +199,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void recordsThatNobodyComparedAreNotKeptWhenAllThatSomebodyDidAreTooOld() {
+    void unhashedRecordsAreDroppedOnceAllHashedOnesHaveExpired() {
         WriteHistory other = new WriteHistory(LARGE);
         for (WriteHistory each : List.of(history, other)) {
             each.appended(new Logged.Digested(1, 1, new Digest(now, 0, contents("a"), List.of())));
@@ -213,7 +213,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void recordsThatNobodyComparedAreCutOffLikeOthers() {
+    void unhashedRecordsAreRolledBackOnTruncation() {
         history.appended(records(1, 0, 3));
         history.appended(new Logged.Digested(2, 1, new Digest(now, 3, contents("a"), List.of())));
         history.appended(records(3, 3, 1));
@@ -224,16 +224,16 @@ class WriteHistoryTest {
     }
 
     @Example
-    void aDigestIsNotOfTheRecordsOfALeaderThatDoesNotCompare() {
+    void digestDoesNotApplyToRecordsOfAnotherTerm() {
         ProducerBatch lost = new ProducerBatch(7, (short) 0, 0, 2);
         history.appended(
                 new Logged.Digested(1, 1, new Digest(now, 0, contents("a"), List.of(new Digest.Numbered(lost, 0, 1)))));
-        history.appended(new Logged.Records(3, 2, 0, 1, List.of())); // entry 2 begins term 2
+        history.appended(new Logged.Records(3, 2, 0, 1, List.of())); // entry 2 starts term 2
         assertThat(propose(batch(0, 2), "ab")).isEqualTo(new Append(0, List.of()));
     }
 
     @Example
-    void whoDoesNotCompareKnowsAllTheSameWhatProducersSent() {
+    void sequencesInDigestsAreTrackedWithDeduplicationOff() {
         WriteHistory off = new WriteHistory(Optional.empty());
         ProducerBatch inPart = new ProducerBatch(7, (short) 0, 0, 3);
         off.appended(new Logged.Digested(
@@ -246,9 +246,9 @@ class WriteHistoryTest {
         }
     }
 
-    /** Else a partition would be offline until its whole log is read, whenever somebody changes this setting. */
+    /** Otherwise every change of this setting would take the partition offline until its whole log was replayed. */
     @Example
-    void bytesAreEnoughWhenComparingBeginsOrTheWindowChanges() {
+    void snapshotRemainsUsableWhenTheDeduplicationSettingsChange() {
         append(Optional.empty(), "a", 0);
         DedupBounds wider = new DedupBounds(1_001, 1_001);
         for (DedupBounds other : List.of(wider, new DedupBounds(999, 1))) {
@@ -264,7 +264,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void bytesOfWhoDidNotCompareWhatOthersDidAreNotAllThatTheLogTells() {
+    void snapshotThatSkippedDigestsIsIncompleteForDeduplication() {
         WriteHistory off = new WriteHistory(Optional.empty());
         off.appended(new Logged.Digested(1, 1, new Digest(now, 0, contents("a"), List.of())));
         off.appended(new Logged.Records(2, 1, 0, 1, List.of()));
@@ -276,7 +276,7 @@ class WriteHistoryTest {
     }
 
     @Example
-    void bytesThatAreNoHistoryAreRefused() {
+    void malformedBytesAreRejected() {
         append(Optional.empty(), "a", 0);
         append(batch(0, 2), "b", 1);
         history.appended(new Logged.Digested(++index, 1, new Digest(now, 2, contents("c"), List.of())));
@@ -288,9 +288,9 @@ class WriteHistoryTest {
         assertThat(WriteHistory.fromBytes(good, LARGE).toBytes()).isEqualTo(good);
     }
 
-    /** Against the plainest model: the records themselves, looked through each time. */
+    /** Compares against a simple model that scans all records for every query. */
     @Property(tries = 300)
-    void itKnowsWhatTheLogKnows(@ForAll long seed) {
+    void matchesTheLinearScanModel(@ForAll long seed) {
         Random random = new Random(seed);
         DedupBounds bounds = new DedupBounds(1 + random.nextInt(30), 1 + random.nextInt(20));
         WriteHistory tried = new WriteHistory(Optional.of(bounds));
@@ -322,7 +322,7 @@ class WriteHistoryTest {
                 default -> {
                     int count = 1 + random.nextInt(4);
                     List<ContentHash> hashes = random.ints(count, 0, 12)
-                            .mapToObj(i -> new ContentHash(i / 3, 64L * i)) // in few buckets
+                            .mapToObj(i -> new ContentHash(i / 3, 64L * i)) // forces bucket collisions
                             .toList();
                     List<Kept> with = new ArrayList<>(log);
                     List<DuplicateRecord> duplicates = new ArrayList<>();

@@ -13,7 +13,10 @@ import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;
 import net.jqwik.api.statistics.Statistics;
 
-/** What clients of {@link ReplicasOfWrites} send again is in the log once, in order, and where they were told. */
+/**
+ * Runs the {@link ReplicasOfWrites} simulation and checks that retried batches are in the log once, in order, and at
+ * the offsets reported to their clients.
+ */
 class WrittenOnceTest {
     private static final int STEPS = 400;
 
@@ -25,16 +28,16 @@ class WrittenOnceTest {
     }
 
     @Property(tries = 300)
-    void whateverIsSentAgainIsInTheLogOnce(@ForAll long seed) {
+    void retriedBatchesAreWrittenOnce(@ForAll long seed) {
         World world = new World(new Random(seed));
         world.run(STEPS);
-        Statistics.label("batches were repeated and leaders changed")
+        Statistics.label("batches were retried and leaders changed")
                 .collect(world.duplicates > 2 && world.elections > 2)
                 .coverage(coverage -> coverage.check(true).percentage(share -> share > 50));
     }
 
     private static final class World extends ReplicasOfWrites<Sent> {
-        /** Of each client's next batch. */
+        /** The record count of each client's next batch. */
         private final int[] recordCounts = new int[CLIENTS];
 
         private int duplicates;
@@ -72,14 +75,14 @@ class WrittenOnceTest {
             long offset = ((Settled) verdict).baseOffset();
             boolean committed = leader.log.subList(0, (int) leader.commitIndex).stream()
                     .anyMatch(entry -> new Sent(batch).equals(entry.content()) && entry.offset() == offset);
-            if (committed && random.nextBoolean()) { // else the answer is lost, or is not due
+            if (committed && random.nextBoolean()) { // otherwise the response is lost or not yet sent
                 client.written++;
                 client.nextSequence = batch.nextSequence();
                 recordCounts[client.id] = 1 + random.nextInt(3);
             }
         }
 
-        /** Of each client, the committed batches follow each other without a gap or a copy. */
+        /** Checks that each client's committed batches have no gaps or duplicates. */
         @Override
         void check() {
             for (Replica replica : replicas) {

@@ -11,9 +11,9 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Lets others in, at one port. */
+/** Accepts TCP connections on one port. */
 public final class Acceptor implements LinkChannel {
-    /** Who takes a connection, which does not block, and is registered nowhere. */
+    /** Receives accepted connections. Each is in non-blocking mode and is not yet registered with a selector. */
     @FunctionalInterface
     public interface Host {
         void welcome(SocketChannel caller) throws IOException;
@@ -33,12 +33,12 @@ public final class Acceptor implements LinkChannel {
     }
 
     /**
-     * Has the port from now on; lets nobody in yet.
+     * Binds the port. Connections are not accepted until {@link #open} is called.
      *
-     * @param address with port 0: any that is free
-     * @param admission whether to keep a connection that was just accepted; it is closed otherwise
+     * @param address the address to bind; port 0 selects any free port
+     * @param admission decides whether to keep a newly accepted connection; a rejected connection is closed
      * @param onTrouble receives the first of consecutive accept failures, such as "Too many open files"
-     * @throws IOException if nobody can listen there
+     * @throws IOException if the address cannot be bound
      */
     public static Acceptor bind(
             InetSocketAddress address, Predicate<SocketChannel> admission, Consumer<IOException> onTrouble)
@@ -58,17 +58,17 @@ public final class Acceptor implements LinkChannel {
         return channel.socket().getLocalPort();
     }
 
-    /** Before the loop starts. */
+    /** Registers with the event loop. Must be called before the loop starts. */
     public void open(ChannelLoop loop, Host newHost) {
         host = newHost;
         try {
             key = loop.register(channel, SelectionKey.OP_ACCEPT, this);
         } catch (ClosedChannelException e) {
-            throw new IllegalStateException("the port was given back", e);
+            throw new IllegalStateException("the server socket is already closed", e);
         }
     }
 
-    /** Tries again after trouble: to be called now and then, by the loop's thread. */
+    /** Resumes accepting after a failure. Must be called periodically on the event loop thread. */
     public void retry() {
         SelectionKey open = key;
         if (open != null && open.isValid()) {

@@ -5,19 +5,19 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import org.jspecify.annotations.Nullable;
 
-/** Puts frames together from a stream of bytes. Each is copied once, into an array of its own. */
+/** Reassembles frames from a byte stream. Each frame is copied once, into its own array. */
 public final class FrameAssembler {
-    /** Of a frame that is not wanted. */
+    /** The number of leading bytes retained from a skipped frame. */
     public static final int START_BYTES = 16;
 
-    /** Of one channel, before others have their turn. */
+    /** The maximum number of consecutive reads from one channel, so that other channels are not starved. */
     private static final int READS_AT_A_TIME = 4;
 
     private final FrameTaker taker;
     private final ByteBuffer length = ByteBuffer.allocate(Integer.BYTES);
     private @Nullable ByteBuffer frame;
     private boolean wanted;
-    /** Of a frame that is not wanted: what is still to come behind its start. */
+    /** The number of bytes of a skipped frame that remain to be discarded after its prefix. */
     private int toSkip;
 
     private long takenBytes;
@@ -27,9 +27,9 @@ public final class FrameAssembler {
     }
 
     /**
-     * Takes all there is.
+     * Consumes all remaining bytes of the buffer.
      *
-     * @throws IllegalArgumentException if this is no stream of frames
+     * @throws IllegalArgumentException if a frame length is invalid
      */
     public void take(ByteBuffer from) {
         takenBytes += from.remaining();
@@ -56,22 +56,22 @@ public final class FrameAssembler {
         }
     }
 
-    /** Whether a frame has begun of which something is still to come. */
+    /** Returns whether a frame has been partially received. */
     public boolean isWithinFrame() {
         return frame != null || length.position() > 0;
     }
 
-    /** In all. */
+    /** Returns the total number of bytes consumed. */
     public long takenBytes() {
         return takenBytes;
     }
 
     /**
-     * Takes what has come, as far as it is time for others.
+     * Reads and consumes the available bytes, up to a fairness limit.
      *
-     * @param incoming where it is read to, and taken from at once
-     * @return false if the other side has closed the connection
-     * @throws IllegalArgumentException if this is no stream of frames
+     * @param incoming a scratch buffer for reading, fully consumed before this method returns
+     * @return false if the peer has closed the connection
+     * @throws IllegalArgumentException if a frame length is invalid
      */
     public boolean readFrom(SocketChannel channel, ByteBuffer incoming) {
         for (int reads = 0; reads < READS_AT_A_TIME; reads++) {
@@ -87,7 +87,10 @@ public final class FrameAssembler {
         return true;
     }
 
-    /** A process that is killed with something unread does not end its connections, but resets them. */
+    /**
+     * Treats a read error as end of stream. A process that is killed with unread data resets its connections instead of
+     * closing them.
+     */
     private static int read(SocketChannel channel, ByteBuffer to) {
         try {
             return channel.read(to);
@@ -98,7 +101,7 @@ public final class FrameAssembler {
 
     private ByteBuffer begin(int bytes) {
         if (bytes < 0) {
-            throw new IllegalArgumentException("a frame of " + bytes + " bytes");
+            throw new IllegalArgumentException("invalid frame length: " + bytes + " bytes");
         }
         wanted = taker.begins(bytes);
         int kept = wanted ? bytes : Math.min(bytes, START_BYTES);
@@ -106,7 +109,7 @@ public final class FrameAssembler {
         return ByteBuffer.allocate(kept);
     }
 
-    /** Returns whether nothing of the frame is to come any more. */
+    /** Discards the unwanted rest of the frame and returns whether the end of the frame was reached. */
     private boolean skip(ByteBuffer from) {
         int skipped = Math.min(toSkip, from.remaining());
         from.position(from.position() + skipped);

@@ -3,14 +3,17 @@ package io.millrace.protocol.link;
 import java.io.IOException;
 import java.nio.channels.WritableByteChannel;
 
-/** The last part of a frame, which lies in files: the kernel passes it on to the socket (sendfile), and this process never sees it. */
+/**
+ * The file-backed last part of a frame. The kernel transfers it to the socket (sendfile) without copying it into this
+ * process.
+ */
 public interface FrameTail {
     int sizeBytes();
 
     /**
-     * Passes on what is left of it, as far as the socket takes it.
+     * Sends as many of the remaining bytes as the socket accepts.
      *
-     * @return whether nothing is left
+     * @return whether all bytes have been sent
      */
     boolean sendTo(WritableByteChannel socket) throws IOException;
 }

@@ -4,26 +4,33 @@ import java.nio.ByteBuffer;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 
-/** Who takes frames from a {@link FrameAssembler}. What it throws goes to whoever has brought the bytes. */
+/** A receiver of frames from a {@link FrameAssembler}. Exceptions propagate to the caller that supplied the bytes. */
 public interface FrameTaker {
     /**
-     * One of this size begins; nothing of it is kept yet.
+     * Called when the length of a frame has been read, before memory is allocated for it.
      *
-     * @return whether it is wanted; of one that is not, only the first bytes are kept
-     * @throws IllegalArgumentException if this is no stream of frames
+     * @return true to receive the frame, or false to skip all but its first bytes
+     * @throws IllegalArgumentException if the length is invalid
      */
     boolean begins(int bytes);
 
-    /** @param frame on the heap, and the taker's to keep */
+    /**
+     * Called with a complete frame.
+     *
+     * @param frame a heap buffer that the handler now owns
+     */
     void complete(ByteBuffer frame);
 
-    /** One that is not wanted has passed: its first bytes, {@link FrameAssembler#START_BYTES} at most, and its size. */
+    /**
+     * Called at the end of a skipped frame, with its first bytes (at most {@link FrameAssembler#START_BYTES}) and its
+     * size.
+     */
     void skipped(ByteBuffer start, int bytes);
 
     /**
-     * Takes frames up to a size; a larger one is an error.
+     * Returns a handler that accepts frames up to a size limit and throws for larger ones.
      *
-     * @param frameBytesMax asked at each
+     * @param frameBytesMax the limit, evaluated for each frame
      */
     static FrameTaker upTo(IntSupplier frameBytesMax, Consumer<ByteBuffer> frames) {
         return new FrameTaker() {
@@ -31,7 +38,7 @@ public interface FrameTaker {
             public boolean begins(int bytes) {
                 int most = frameBytesMax.getAsInt();
                 if (bytes > most) {
-                    throw new IllegalArgumentException("a frame of " + bytes + " bytes; " + most + " are the most");
+                    throw new IllegalArgumentException("frame is too large: " + bytes + " bytes; the limit is " + most);
                 }
                 return true;
             }

@@ -15,24 +15,33 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Frames on their way into a socket. Whoever sends writes to the socket himself, along with what others have brought meanwhile; when it takes no
- * more, the thread of its {@link ChannelLoop} goes on. So a message that is sent alone wakes nobody.
+ * The outbound frame queue of a socket. The sending thread writes to the socket directly, including frames that other
+ * threads have queued in the meantime. When the socket buffer is full, the {@link ChannelLoop} thread continues.
+ * Sending a single message therefore does not wake another thread.
  */
 public final class FrameWriter {
-    /** What is written at a time. It is copied first, so that many small frames are one write, and a large one is copied once. */
+    /**
+     * The maximum size of one write. Frames are first copied to a staging buffer, so many small frames need one write
+     * and a large frame is copied only once.
+     */
     private static final int STAGING_BYTES = 128 * 1024;
 
     private static final ThreadLocal<ByteBuffer> STAGING =
             ThreadLocal.withInitial(() -> ByteBuffer.allocateDirect(STAGING_BYTES));
 
-    /** Then it is another's turn: a sender has done enough for others, or the loop for this channel. */
+    /**
+     * The maximum number of consecutive writes. It limits the work that a sender does for other senders, and that the
+     * event loop does for one channel.
+     */
     private static final int WRITES_AT_ONCE = 16;
 
     /**
-     * @param parts its length first
-     * @param tail what follows them
-     * @param bytes of the parts
-     * @param taken told when the socket has it
+     * A queued frame.
+     *
+     * @param parts the in-memory buffers, starting with the length prefix
+     * @param tail the file-backed data that follows the parts, or null
+     * @param bytes the payload size of the parts
+     * @param taken called when the whole frame has been written to the socket
      */
     private record Frame(List<ByteBuffer> parts, @Nullable FrameTail tail, int bytes, Runnable taken) {
         boolean hasParts() {
@@ -45,18 +54,24 @@ public final class FrameWriter {
     private final LinkChannel owner;
     private final Queue<Frame> queue = new ConcurrentLinkedQueue<>();
     private final AtomicLong queuedBytes = new AtomicLong();
-    /** How often there was something to write since it was 0. Who makes it 1 writes, until it is 0 again: all that follows belongs to one thread at a time. */
+    /**
+     * The number of flush requests since the counter was last 0. The thread that increments it from 0 writes until it
+     * is 0 again, so only one thread at a time modifies the fields below.
+     */
     private final AtomicInteger calls = new AtomicInteger();
 
-    /** Of writes of which the socket has taken something. By one thread at a time. */
+    /** A counter that increases whenever the socket accepts data. Written by one thread at a time. */
     private volatile long progress;
 
-    /** Taken out of the queue, and not written to the end. */
+    /** Frames that have been dequeued but not completely written. */
     private final Deque<Frame> begun = new ArrayDeque<>();
 
     /**
-     * @param key of the channel; interested in writing whenever the socket takes no more, then {@link #goOn} is to be called
-     * @param owner closed when writing fails, by whatever thread
+     * Creates a writer for the channel.
+     *
+     * @param key the channel's key; {@code OP_WRITE} is set when the socket buffer is full, and the event loop must
+     *     then call {@link #goOn}
+     * @param owner closed when a write fails, possibly from any thread
      */
     public FrameWriter(SocketChannel channel, SelectionKey key, LinkChannel owner) {
         this.channel = channel;
@@ -64,33 +79,36 @@ public final class FrameWriter {
         this.owner = owner;
     }
 
-    /** Of frames that the socket does not have yet; without what is in files. */
+    /** Returns the size of the frames that have not been written to the socket yet, excluding file-backed tails. */
     public long queuedBytes() {
         return queuedBytes.get();
     }
 
-    /** Changes whenever the socket takes something; of a tail, when it has all of it. For any thread. */
+    /**
+     * Returns a counter that changes whenever the socket accepts data. A tail counts only when it has been sent
+     * completely. Thread-safe.
+     */
     public long progress() {
         return progress;
     }
 
-    /** A frame, and {@link #flush}. */
+    /** Queues a frame and calls {@link #flush}. */
     public void send(List<ByteBuffer> message) {
         add(message);
         flush();
     }
 
-    /** As the other, for who need not know when it is taken. */
+    /** Queues a frame without a tail or a completion callback. */
     public void add(List<ByteBuffer> message) {
         add(message, null, () -> {});
     }
 
     /**
-     * Puts a frame in line; then somebody must {@link #flush}. Does not block.
+     * Queues a frame without blocking. It is sent by a later call to {@link #flush}.
      *
-     * @param message the frame without its length, in pieces that are read later: nobody may write to them any more
-     * @param tail what it ends with, which the loop's thread sends; null if that is all
-     * @param taken told when the socket has it; never if the channel is closed before
+     * @param message the frame without its length prefix; the buffers are read later and must not be modified
+     * @param tail file-backed data that ends the frame and is sent by the event loop thread, or null
+     * @param taken called when the frame has been written to the socket; not called if the channel is closed first
      */
     public void add(List<ByteBuffer> message, @Nullable FrameTail tail, Runnable taken) {
         int bytes = 0;
@@ -105,14 +123,14 @@ public final class FrameWriter {
         queue.add(new Frame(parts, tail, bytes, taken));
     }
 
-    /** Writes what is in line, unless somebody else does. Does not block. */
+    /** Writes the queued frames unless another thread is already doing so. Does not block. */
     public void flush() {
         if (calls.getAndIncrement() == 0) {
             write(false);
         }
     }
 
-    /** For the loop's thread, when the socket takes more. */
+    /** Resumes writing. Called on the event loop thread when the socket becomes writable. */
     public void goOn() {
         key.interestOpsAnd(~SelectionKey.OP_WRITE);
         write(true);
@@ -136,16 +154,17 @@ public final class FrameWriter {
                 }
             }
         } catch (IOException | RuntimeException | Error e) {
-            owner.close(); // nobody writes any more: it is not 0 again
+            owner.close(); // The counter never returns to 0, so no thread writes again.
         }
     }
 
     /**
-     * Only the loop's thread sends tails. The JDK keeps nobody from closing the socket during that call, and its number may belong to
-     * another client then; but what a selector knows is closed by the thread that selects. Nor does anybody else wait for the disk, if it
-     * comes to that.
+     * Performs one write. Only the event loop thread sends tails: the JDK does not prevent the socket from being closed
+     * during sendfile, and its file descriptor could then be reused for another client. A registered channel is
+     * actually closed by the selecting thread, which rules out this race. It also keeps other threads from blocking on
+     * disk reads.
      *
-     * @return whether the socket takes more from this thread
+     * @return whether this thread can continue writing
      */
     private boolean writeSome(boolean byLoop) throws IOException {
         Frame first = begun.peek();
@@ -164,12 +183,12 @@ public final class FrameWriter {
         return hasTakenAll;
     }
 
-    @SuppressWarnings("NonAtomicVolatileUpdate") // nobody else writes it
+    @SuppressWarnings("NonAtomicVolatileUpdate") // single writer
     private void noteProgress() {
         progress++;
     }
 
-    /** Copies what comes next, as far as there is room. */
+    /** Copies pending bytes to the staging buffer until it is full. */
     private void stage(ByteBuffer staging) {
         Frame last = null;
         for (Frame frame : begun) {
@@ -194,7 +213,7 @@ public final class FrameWriter {
         }
     }
 
-    /** The socket has so many bytes more. */
+    /** Advances past the bytes that the socket has accepted, and completes fully written frames. */
     private void drop(int written) {
         if (written > 0) {
             noteProgress();

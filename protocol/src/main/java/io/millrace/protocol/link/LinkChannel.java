@@ -6,17 +6,18 @@ import java.net.StandardSocketOptions;
 import java.nio.channels.SocketChannel;
 import jdk.net.ExtendedSocketOptions;
 
-/** Something that a {@link ChannelLoop} looks after. */
+/** A handler for a channel that is registered with a {@link ChannelLoop}. */
 public interface LinkChannel extends Closeable {
-    /** Its channel is ready for what it waits for. A failure closes it. */
+    /** Called when the channel is ready for one of its interest operations. An exception closes the channel. */
     void onReady() throws IOException;
 
     @Override
     void close();
 
     /**
-     * Has the system probe a connection after 30 s of silence, and end it after three probes, 10 s apart, that nobody answers (RFC 9293, 3.8.4). So what
-     * translates addresses does not forget it, and one to a machine that is lost does not stay open. Where these times cannot be set, the system's hold: hours.
+     * Enables TCP keep-alive (RFC 9293, 3.8.4): probes start after 30 s of inactivity, and the connection is closed
+     * after three unacknowledged probes, 10 s apart. This keeps NAT mappings alive and closes connections to crashed
+     * hosts. If the platform does not support these options, its defaults apply, which are typically hours.
      */
     static void keepAlive(SocketChannel channel) throws IOException {
         channel.setOption(StandardSocketOptions.SO_KEEPALIVE, true);
@@ -31,7 +32,7 @@ public interface LinkChannel extends Closeable {
         try {
             channel.close();
         } catch (IOException e) {
-            // It is gone in any case.
+            // The channel is unusable either way.
         }
     }
 }

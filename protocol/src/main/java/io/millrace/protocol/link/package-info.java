@@ -1,8 +1,8 @@
 /**
- * Messages over plain TCP, where HTTP/2 would cost more than what it carries: between brokers, and between a broker and clients that ask for it
- * ({@code MessageService.GetLink}).
+ * Length-prefixed frames over plain TCP, used where HTTP/2 overhead would dominate: between brokers, and between a
+ * broker and clients that use the native protocol ({@code MessageService.GetNativeEndpoint}).
  *
- * <p>A frame is its length (4 bytes, big endian) and so many bytes. Nothing in here knows what they say.
+ * <p>A frame is a 4-byte big-endian length followed by that many bytes. This package does not interpret the payload.
  */
 @NullMarked
 package io.millrace.protocol.link;

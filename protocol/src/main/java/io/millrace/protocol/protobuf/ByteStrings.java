@@ -17,54 +17,54 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** Between protobuf's bytes and ours, without copying. */
+/** Zero-copy conversions between protobuf's {@code ByteString} and {@code Bytes}. */
 public final class ByteStrings {
     private static final int COPIED_BYTES_MAX = 512;
 
     private ByteStrings() {}
 
-    /** For reading only. */
+    /** Returns the contents of the string. The result must not be modified. */
     public static Bytes toBytes(ByteString string) {
         return takeOver(string);
     }
 
     /**
-     * The array that the string wraps, or a part of it. If whoever gives it holds the only reference to it, as a
-     * message does that was parsed from an array of its own, the taker may write to that part; the string must not be used any more then.
+     * Returns the array range that backs the string. The caller may modify that range if it holds the only reference to
+     * the array, as is the case for a message parsed from its own array. The string must not be used afterwards.
      */
     public static Bytes takeOver(ByteString string) {
         List<Bytes> pieces = pieces(string);
         return pieces.size() == 1 ? pieces.get(0) : Bytes.wrap(string.toByteArray());
     }
 
-    /** What the string was put together from. For reading only. */
+    /** Returns the pieces that the string was concatenated from. They must not be modified. */
     public static List<Bytes> pieces(ByteString string) {
         Capture capture = new Capture();
         try {
             UnsafeByteOperations.unsafeWriteTo(string, capture);
         } catch (IOException e) {
-            throw new UncheckedIOException(e); // Nothing here does I/O.
+            throw new UncheckedIOException(e); // Unreachable: no I/O is performed.
         }
         return capture.pieces;
     }
 
-    /** The bytes must never change from now on. */
+    /** Wraps the bytes without copying. They must not be modified afterwards. */
     public static ByteString wrap(Bytes bytes) {
         return UnsafeByteOperations.unsafeWrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
     }
 
     /**
-     * A message whose fields of bytes share this array, where protobuf's own parsers copy each field. Whoever keeps such a field keeps the
-     * array.
+     * Parses a message whose {@code bytes} fields alias the given array, whereas protobuf's default parsers copy each
+     * field. A reference to such a field keeps the whole array in memory.
      *
-     * @param encoded must never change from now on
-     * @throws InvalidProtocolBufferException if it is no such message
+     * @param encoded the encoded message, which must not be modified afterwards
+     * @throws InvalidProtocolBufferException if the input is not a valid message of this type
      */
     public static <T> T parseSharing(Parser<T> parser, byte[] encoded) throws InvalidProtocolBufferException {
         return parseSharing(parser, ByteBuffer.wrap(encoded));
     }
 
-    /** The same of what remains in a buffer on the heap. */
+    /** Parses the remaining bytes of a heap buffer, aliasing its array in the same way. */
     public static <T> T parseSharing(Parser<T> parser, ByteBuffer encoded) throws InvalidProtocolBufferException {
         CodedInputStream in = UnsafeByteOperations.unsafeWrap(encoded).newCodedInput();
         in.enableAliasing(true);
@@ -74,14 +74,13 @@ public final class ByteStrings {
     }
 
     /**
-     * The encoded message. Fields of bytes in it that are longer than a few hundred bytes are shared, not copied.
+     * Encodes the message. Any {@code bytes} field longer than a few hundred bytes is shared instead of copied.
      *
-     * @return pieces to be put together; for reading only
+     * @return the buffers that make up the encoded message, in order; they must not be modified
      */
     public static List<ByteBuffer> encode(MessageLite message) {
         List<ByteBuffer> pieces = new ArrayList<>();
-        // Protobuf writes small parts from a buffer of this size, which it uses again, and passes on longer arrays as
-        // they are.
+        // Protobuf writes small parts through a reused buffer of this size, and passes longer arrays through unchanged.
         CodedOutputStream out = CodedOutputStream.newInstance(
                 new OutputStream() {
                     @Override
@@ -102,12 +101,12 @@ public final class ByteStrings {
             message.writeTo(out);
             out.flush();
         } catch (IOException e) {
-            throw new UncheckedIOException(e); // Nothing here does I/O.
+            throw new UncheckedIOException(e); // Unreachable: no I/O is performed.
         }
         return pieces;
     }
 
-    /** A string writes itself whole or in pieces, never byte by byte. */
+    /** Captures the pieces of a {@code ByteString}, which writes itself in whole pieces and never byte by byte. */
     private static final class Capture extends ByteOutput {
         private final List<Bytes> pieces = new ArrayList<>(1);
 

@@ -1,4 +1,4 @@
-/** What stands between the generated messages and the rest, which knows nothing of them. */
+/** Adapters between the generated protobuf messages and the rest of the code, which does not depend on them. */
 @NullMarked
 package io.millrace.protocol.protobuf;
 

@@ -5,7 +5,10 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.zip.CRC32C;
 
-/** Where the fields of a batch are, relative to its first byte; the table is in the package's documentation. */
+/**
+ * The positions of the batch header fields, relative to the start of the batch. See the package documentation for the
+ * layout.
+ */
 final class BatchLayout {
     static final int BASE_OFFSET = 0;
     static final int BATCH_LENGTH = 8;
@@ -22,7 +25,7 @@ final class BatchLayout {
     static final int RECORD_COUNT = 57;
     static final int RECORDS = 61;
 
-    /** What {@code batchLength} does not count: itself and what stands before it. */
+    /** The bytes that {@code batchLength} does not include: the base offset and the length field itself. */
     static final int LENGTH_OVERHEAD = BATCH_LENGTH + Integer.BYTES;
 
     static final byte MAGIC_V2 = 2;
@@ -33,9 +36,9 @@ final class BatchLayout {
     static final int CONTROL_BIT = 1 << 5;
     static final int KNOWN_ATTRIBUTES = CODEC_MASK | LOG_APPEND_TIME_BIT | TRANSACTIONAL_BIT | CONTROL_BIT;
 
-    /** Length, attributes, two deltas, two lengths of -1 or 0 and a header count of 0: one byte each. */
+    /** One byte each for the length, the attributes, two deltas, two lengths of -1 or 0, and a header count of 0. */
     static final int RECORD_SIZE_MIN = 7;
-    /** Two lengths: one byte each. */
+    /** One byte each for the key length and the value length. */
     static final int HEADER_SIZE_MIN = 2;
 
     private static final VarHandle SHORT = MethodHandles.byteArrayViewVarHandle(short[].class, ByteOrder.BIG_ENDIAN);
@@ -68,7 +71,7 @@ final class BatchLayout {
         LONG.set(array, at, value);
     }
 
-    /** The checksum that a batch of this size at this place should carry: CRC32C from its attributes to its end. */
+    /** Computes the checksum of the batch at the given position: CRC32C from the attributes to the end. */
     static int crcOf(byte[] array, int batchAt, int batchSize) {
         CRC32C crc = new CRC32C();
         crc.update(array, batchAt + ATTRIBUTES, batchSize - ATTRIBUTES);

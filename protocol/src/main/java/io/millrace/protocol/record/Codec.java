@@ -21,18 +21,19 @@ import net.jpountz.lz4.LZ4FrameOutputStream.FLG;
 import org.xerial.snappy.SnappyError;
 
 /**
- * Compresses the records of a batch, and decompresses them in bounded memory, in the frames that Kafka's clients write: gzip
- * (RFC 1952), snappy in blocks ({@link SnappyBlocks}), the LZ4 frame format with independent blocks, zstd (RFC 8878).
+ * Compression and memory-bounded decompression of the records in a batch. The formats are those of Kafka's clients:
+ * gzip (RFC 1952), block-framed snappy ({@link SnappyBlocks}), the LZ4 frame format with independent blocks, and zstd
+ * (RFC 8878).
  */
 final class Codec {
-    /** What is allocated at first is a guess: text shrinks to a quarter or so. */
+    /** The compression ratio assumed for the initial allocation. Text typically shrinks to about a quarter. */
     private static final int RATIO_GUESSED = 4;
 
     private static final int CAPACITY_INITIAL_MIN = 1024;
     private static final int GZIP_BUFFER_BYTES = 16 * 1024;
     /**
-     * Decoders of zstd must manage 8 MiB (RFC 8878, 3.1.1.1.2) and need no more for batches of ours. Without a limit, a
-     * frame of a few bytes may ask for 128 MiB outside of the heap.
+     * Limits the zstd window to 8 MiB, which every decoder should support (RFC 8878, 3.1.1.1.2) and which is enough for
+     * our batches. Without a limit, a frame of a few bytes could request 128 MiB of off-heap memory.
      */
     private static final int ZSTD_WINDOW_LOG_MAX = 23;
 
@@ -40,16 +41,20 @@ final class Codec {
 
     private Codec() {}
 
-    /** The output passed its bound. */
+    /** Thrown when the decompressed data exceeds the size limit. */
     static final class TooLargeException extends IOException {
         private static final long serialVersionUID = 1;
 
         TooLargeException(int sizeMax) {
-            super("more than " + sizeMax + " bytes when decompressed");
+            super("decompressed size exceeds the limit of " + sizeMax + " bytes");
         }
     }
 
-    /** @param compression any but NONE */
+    /**
+     * Compresses the data.
+     *
+     * @param compression any codec except {@code NONE}
+     */
     static Bytes compress(Compression compression, Bytes plain) {
         try {
             if (compression == Compression.SNAPPY) {
@@ -61,7 +66,7 @@ final class Codec {
             }
             return Bytes.wrap(compressed.toByteArray());
         } catch (IOException e) {
-            throw new UncheckedIOException(e); // memory to memory
+            throw new UncheckedIOException(e); // unreachable: all streams are in memory
         } catch (LinkageError | SnappyError e) {
             throw new CompressionUnavailableException(compression, e);
         }
@@ -77,10 +82,13 @@ final class Codec {
     }
 
     /**
-     * @param compression any but NONE
-     * @param sizeMax of the result; not much more is ever allocated, whatever the input claims
-     * @throws TooLargeException if the result would be larger
-     * @throws IOException if this is not what that codec writes
+     * Decompresses the data.
+     *
+     * @param compression any codec except {@code NONE}
+     * @param sizeMax the size limit for the result, which also bounds allocation regardless of the sizes declared in
+     *     the input
+     * @throws TooLargeException if the result would exceed the limit
+     * @throws IOException if the input is malformed
      * @throws CompressionUnavailableException if the codec's library cannot be loaded
      */
     static Bytes decompress(Compression compression, Bytes compressed, int sizeMax) throws IOException {
@@ -94,9 +102,10 @@ final class Codec {
                 return readAll(in, initialCapacity(compressed, sizeMax), sizeMax);
             }
         } catch (EOFException e) {
-            throw new IOException("it breaks off", e);
+            throw new IOException("unexpected end of input", e);
         } catch (RuntimeException e) {
-            throw new IOException("not readable: " + e, e); // input that the library did not expect
+            // some libraries throw unchecked exceptions on malformed input
+            throw new IOException("malformed input: " + e, e);
         } catch (LinkageError | SnappyError e) {
             throw new CompressionUnavailableException(compression, e);
         }

@@ -3,7 +3,9 @@ package io.millrace.protocol.record;
 import io.millrace.protocol.Bytes;
 import org.jspecify.annotations.Nullable;
 
-/** How a batch's records are compressed, as a whole: bits 0–2 of its attributes. */
+/**
+ * The codec with which the records of a batch are compressed as a whole. Stored in bits 0–2 of the batch attributes.
+ */
 public enum Compression {
     NONE(0),
     GZIP(1),
@@ -19,7 +21,7 @@ public enum Compression {
         this.id = id;
     }
 
-    /** The number that stands for it in the attributes. */
+    /** Returns the id that is stored in the batch attributes. */
     public int id() {
         return id;
     }
@@ -35,7 +37,7 @@ public enum Compression {
         }
     }
 
-    /** The codec with this number, or null if there is none. */
+    /** Returns the codec with the given id, or null if the id is unknown. */
     static @Nullable Compression forId(int id) {
         return id < BY_ID.length ? BY_ID[id] : null;
     }

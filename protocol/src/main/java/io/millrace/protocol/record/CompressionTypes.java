@@ -8,38 +8,40 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Which compressions a topic takes: what its setting {@link #SETTING} says.
+ * The compression codecs that a topic accepts, as configured by {@link #SETTING}.
  *
- * @param allowed at least one; {@link Compression#NONE} is one like the others
+ * @param allowed a non-empty set; uncompressed batches are accepted only if it contains {@link Compression#NONE}
  */
 public record CompressionTypes(Set<Compression> allowed) {
-    /** The topic's setting: some of {@code none, gzip, snappy, lz4, zstd}, separated by commas. */
+    /**
+     * The name of the topic setting. Its value is a comma-separated subset of {@code none, gzip, snappy, lz4, zstd}.
+     */
     public static final String SETTING = "compression.types";
 
     public static final CompressionTypes ANY = new CompressionTypes(EnumSet.allOf(Compression.class));
 
-    /** Of those that are allowed, the one that costs the least comes first; none at all only where nothing else is. */
+    /** Fallback codecs in order of preference: the cheapest first, and no compression only as a last resort. */
     private static final List<Compression> INSTEAD =
             List.of(Compression.LZ4, Compression.SNAPPY, Compression.ZSTD, Compression.GZIP, Compression.NONE);
 
     public CompressionTypes {
         if (allowed.isEmpty()) {
-            throw new IllegalArgumentException("no compression is allowed, not even none");
+            throw new IllegalArgumentException("at least one compression type must be allowed");
         }
         allowed = Set.copyOf(allowed);
     }
 
     /**
-     * What the setting says.
+     * Parses the value of the setting.
      *
-     * @throws IllegalArgumentException with what it may say
+     * @throws IllegalArgumentException if the value is invalid; the message lists the valid names
      */
     public static CompressionTypes of(String setting) {
         Set<Compression> named = EnumSet.noneOf(Compression.class);
         for (String name : setting.split(",", -1)) {
             named.add(named(name.strip())
                     .orElseThrow(() -> new IllegalArgumentException(
-                            SETTING + " is some of " + ANY + ", separated by commas, not " + setting)));
+                            SETTING + " must be a comma-separated subset of " + ANY + ", but is " + setting)));
         }
         return new CompressionTypes(named);
     }
@@ -48,14 +50,14 @@ public record CompressionTypes(Set<Compression> allowed) {
         return allowed.contains(compression);
     }
 
-    /** The wanted one, or another in its place. */
+    /** Returns the given codec if it is allowed, and otherwise the preferred allowed codec. */
     public Compression closestTo(Compression wanted) {
         return allow(wanted)
                 ? wanted
                 : INSTEAD.stream().filter(this::allow).findFirst().orElseThrow();
     }
 
-    /** The codec with this lower-case name; empty if there is none. */
+    /** Returns the codec with the given lower-case name, or empty if the name is unknown. */
     public static Optional<Compression> named(String name) {
         return EnumSet.allOf(Compression.class).stream()
                 .filter(compression -> nameOf(compression).equals(name))
@@ -66,7 +68,7 @@ public record CompressionTypes(Set<Compression> allowed) {
         return compression.name().toLowerCase(Locale.ROOT);
     }
 
-    /** As the setting has it. */
+    /** Returns the value in the format of the setting. */
     @Override
     public String toString() {
         return allowed.stream().sorted().map(CompressionTypes::nameOf).collect(Collectors.joining(","));

@@ -1,46 +1,49 @@
 package io.millrace.protocol.record;
 
-/** The bytes are not a record batch, or not one that can be accepted. Says what is wrong and where. */
+/** Thrown when bytes are not a valid, acceptable record batch. Includes the reason and the position of the problem. */
 public final class CorruptRecordBatchException extends RuntimeException {
     private final Reason reason;
     private final int position;
 
-    /** What is wrong, for programs; the message has the numbers. */
+    /** The machine-readable reason. The exception message has the details. */
     public enum Reason {
-        /** Fewer bytes than a header has, or than the batch's length asks for. */
+        /** There are fewer bytes than the header or the batch length requires. */
         TRUNCATED,
-        /** A length that contradicts another one: negative, past the end of what contains it, or short of it. */
+        /** A length is negative, or does not match the length of the enclosing structure. */
         BAD_LENGTH,
-        /** Not version 2 of the format. */
+        /** The format version is not 2. */
         BAD_MAGIC,
-        /** The content is not what the checksum was computed from. */
+        /** The checksum does not match the content. */
         BAD_CRC,
-        /** Attribute bits without a meaning here. */
+        /** Unknown attribute bits are set. */
         BAD_ATTRIBUTES,
-        /** Compressed in a way that is unknown. */
+        /** The compression codec is unknown. */
         UNSUPPORTED_CODEC,
-        /** Not what its codec writes. */
+        /** The compressed data is malformed. */
         BAD_COMPRESSION,
-        /** More records than allowed, in bytes, when decompressed. */
+        /** The decompressed records exceed the size limit. */
         TOO_LARGE,
-        /** A batch of no records. */
+        /** The batch has no records. */
         EMPTY,
-        /** A number of records or headers that is negative, cannot fit, or contradicts the last offset. */
+        /**
+         * A record count or header count is negative, too large for the available bytes, or inconsistent with the last
+         * offset.
+         */
         BAD_COUNT,
-        /** Offsets that are negative, pass {@code 2^63 - 1}, or are not 0, 1, 2 … within the batch. */
+        /** Offsets are negative, exceed {@code 2^63 - 1}, or are not consecutive within the batch. */
         BAD_OFFSET,
-        /** Timestamps below -1 or out of range, or a base or maximum that the records contradict. */
+        /** A timestamp is below -1 or out of range, or the base or maximum timestamp does not match the records. */
         BAD_TIMESTAMP,
-        /** A producer id below -1, or one without a valid epoch or sequence number. */
+        /** The producer id is below -1, or it has no valid epoch or sequence number. */
         BAD_PRODUCER,
-        /** A variable-length integer that does not fit its type. */
+        /** A variable-length integer overflows its type. */
         BAD_VARINT
     }
 
     /**
-     * For this package.
+     * Creates the exception.
      *
-     * @param position in the {@link io.millrace.protocol.Bytes} that were being read
+     * @param position the position in the {@link io.millrace.protocol.Bytes} being read
      */
     CorruptRecordBatchException(Reason reason, int position, String detail) {
         super(reason + " at byte " + position + ": " + detail);
@@ -52,7 +55,10 @@ public final class CorruptRecordBatchException extends RuntimeException {
         return reason;
     }
 
-    /** Where the batch, record or field is that is wrong, in the {@link io.millrace.protocol.Bytes} that were read. */
+    /**
+     * Returns the position of the invalid batch, record or field in the {@link io.millrace.protocol.Bytes} that were
+     * read.
+     */
     public int position() {
         return position;
     }

@@ -4,20 +4,21 @@ import io.millrace.protocol.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A name and a value beside a record's payload. A record may have several of the same name; their order is kept.
+ * A key-value pair attached to a record. A record may have several headers with the same key, and their order is
+ * preserved.
  *
- * @param key any text, even empty
- * @param value may be null, which is not the same as empty
+ * @param key any string, possibly empty
+ * @param value the value; null is distinct from empty
  */
 public record Header(String key, @Nullable Bytes value) {
     /**
-     * Checks the key.
+     * Validates the key.
      *
-     * @throws IllegalArgumentException if the key has half a surrogate pair, which UTF-8 cannot say: it would arrive changed
+     * @throws IllegalArgumentException if the key contains an unpaired surrogate, which UTF-8 cannot encode
      */
     public Header {
         if (!Utf8.canEncode(key)) {
-            throw new IllegalArgumentException("a header's key must be text that UTF-8 can encode");
+            throw new IllegalArgumentException("header key contains an unpaired surrogate, which UTF-8 cannot encode");
         }
     }
 }

@@ -14,37 +14,41 @@ import java.util.Iterator;
 import java.util.NoSuchElementException;
 
 /**
- * A record batch where it lies: the header's fields are read in place, the records only if asked for.
+ * A zero-copy view of a record batch. Header fields are read in place, and records are decoded only on request.
  *
- * <p>Four depths, each safe on bytes from anywhere:
+ * <p>There are four levels of checking, all of which are safe on untrusted input:
+ *
  * <ol>
- *   <li>{@link #at}: there is a batch here and all of it is here. Fields may still say anything.
- *   <li>{@link #validate()}: the checksum matches and the header is consistent. What a broker does to every batch.
- *   <li>{@link #validateRecords()}: the records are what the header says. No allocation per record.
- *   <li>{@link #records()} or {@link #cursor()}: the records themselves.
+ *   <li>{@link #at} checks that a complete batch is present. Its fields may still be invalid.
+ *   <li>{@link #validate()} checks the checksum and the consistency of the header. A broker does this for every batch.
+ *   <li>{@link #validateRecords()} checks the records against the header, without allocating per record.
+ *   <li>{@link #records()} and {@link #cursor()} decode the records.
  * </ol>
  *
- * <p>The checksum covers neither {@code baseOffset} nor {@code partitionLeaderEpoch}, so that a leader can write them
- * without reading the batch; damage to these two is not found here but by the checksum of the log's or the wire's frame.
+ * <p>The checksum covers neither {@code baseOffset} nor {@code partitionLeaderEpoch}, so a leader can set them without
+ * reading the batch. Corruption of these two fields is detected by the checksum of the enclosing log frame or network
+ * frame.
  */
 public final class RecordBatch {
-    /** A batch without an idempotent producer. */
+    /** The producer id of a batch from a non-idempotent producer. */
     public static final long NO_PRODUCER_ID = -1;
 
     public static final short NO_PRODUCER_EPOCH = -1;
     public static final int NO_SEQUENCE = -1;
-    /** Not appended by a leader yet. */
+    /** The leader epoch of a batch that has not been appended by a leader yet. */
     public static final int NO_LEADER_EPOCH = -1;
-    /** A record whose producer gave no time. */
+    /** The timestamp of a record for which the producer set none. */
     public static final long NO_TIMESTAMP = -1;
-    /** A bound on decompressed records for who has no other: more than any broker takes by default. */
+    /**
+     * The default limit on the decompressed size of the records. It is larger than what a broker accepts by default.
+     */
     public static final int DECOMPRESSED_BYTES_MAX = 64 << 20;
-    /** Bytes before the first record: no batch is smaller. */
+    /** The size of the batch header, which is also a lower bound on the size of a batch. */
     public static final int HEADER_SIZE = BatchLayout.RECORDS;
 
     private final Bytes source;
     private final byte[] array;
-    /** Of the batch's first byte, in the array. */
+    /** The index of the batch's first byte in the array. */
     private final int start;
 
     private final int size;
@@ -57,8 +61,8 @@ public final class RecordBatch {
     }
 
     /**
-     * The batch that begins at this position; more bytes may follow it. Checks that it is of this version of the format and
-     * entirely there, and no more.
+     * Returns the batch that starts at the given position. More bytes may follow it. Checks only the format version and
+     * that the batch is complete.
      *
      * @throws CorruptRecordBatchException TRUNCATED, BAD_MAGIC or BAD_LENGTH
      * @throws IndexOutOfBoundsException unless {@code 0 <= position <= bytes.size()}
@@ -67,31 +71,33 @@ public final class RecordBatch {
         int present = bytes.slice(position, bytes.size()).size();
         byte[] array = bytes.unsafeArray();
         int start = bytes.unsafeOffset() + position;
-        // The magic before the rest: all versions have it at this place, and an older batch may be shorter than this
-        // header.
+        // Check the magic byte first. It has the same position in all format versions, and an older batch may be
+        // shorter than a v2 header.
         if (present > BatchLayout.MAGIC && array[start + BatchLayout.MAGIC] != BatchLayout.MAGIC_V2) {
             throw new CorruptRecordBatchException(
-                    Reason.BAD_MAGIC, position, "version " + array[start + BatchLayout.MAGIC] + ", only 2 is known");
+                    Reason.BAD_MAGIC, position, "unsupported format version " + array[start + BatchLayout.MAGIC] + "; expected 2");
         }
         if (present < HEADER_SIZE) {
             throw new CorruptRecordBatchException(
-                    Reason.TRUNCATED, position, present + " bytes, a header has " + HEADER_SIZE);
+                    Reason.TRUNCATED, position, "only " + present + " bytes are present, but the header requires " + HEADER_SIZE);
         }
         int length = getInt(array, start + BatchLayout.BATCH_LENGTH);
         if (length < HEADER_SIZE - BatchLayout.LENGTH_OVERHEAD) {
             throw new CorruptRecordBatchException(
-                    Reason.BAD_LENGTH, position, "batch length " + length + " is less than the header takes");
+                    Reason.BAD_LENGTH, position, "batch length " + length + " is too small for the header");
         }
         if (length > present - BatchLayout.LENGTH_OVERHEAD) {
             throw new CorruptRecordBatchException(
                     Reason.TRUNCATED,
                     position,
-                    "batch length " + length + ", but " + (present - BatchLayout.LENGTH_OVERHEAD) + " bytes follow it");
+                    "batch length is " + length + ", but only " + (present - BatchLayout.LENGTH_OVERHEAD) + " bytes follow");
         }
         return new RecordBatch(bytes, start, BatchLayout.LENGTH_OVERHEAD + length);
     }
 
-    /** The first record's offset; of a batch that no leader has appended, whatever its producer wrote. */
+    /**
+     * Returns the offset of the first record. Until a leader appends the batch, this is whatever the producer wrote.
+     */
     public long baseOffset() {
         return getLong(array, start + BatchLayout.BASE_OFFSET);
     }
@@ -100,7 +106,7 @@ public final class RecordBatch {
         return baseOffset() + lastOffsetDelta();
     }
 
-    /** Where the next batch of the partition begins. */
+    /** Returns the offset at which the next batch of the partition starts. */
     public long nextOffset() {
         return lastOffset() + 1;
     }
@@ -109,7 +115,7 @@ public final class RecordBatch {
         return getInt(array, start + BatchLayout.LAST_OFFSET_DELTA);
     }
 
-    /** The number of records; trust it after {@link #validate()}. */
+    /** Returns the number of records. The value is reliable only after {@link #validate()}. */
     public int recordCount() {
         return getInt(array, start + BatchLayout.RECORD_COUNT);
     }
@@ -118,15 +124,15 @@ public final class RecordBatch {
         return getInt(array, start + BatchLayout.PARTITION_LEADER_EPOCH);
     }
 
-    /** The CRC32C that the batch carries, as the 32 bits that it is. */
+    /** Returns the 32 bits of the stored CRC32C. */
     public int crc() {
         return getInt(array, start + BatchLayout.CRC);
     }
 
     /**
-     * How the records are compressed.
+     * Returns the compression codec.
      *
-     * @throws CorruptRecordBatchException UNSUPPORTED_CODEC if the attributes have a number that means nothing
+     * @throws CorruptRecordBatchException UNSUPPORTED_CODEC if the codec id is unknown
      */
     public Compression compression() {
         int id = attributes() & BatchLayout.CODEC_MASK;
@@ -137,7 +143,7 @@ public final class RecordBatch {
         return compression;
     }
 
-    /** Whether the records are compressed, be it by a codec that nobody knows. */
+    /** Returns whether the records are compressed, even if the codec is unknown. */
     public boolean isCompressed() {
         return (attributes() & BatchLayout.CODEC_MASK) != 0;
     }
@@ -152,17 +158,19 @@ public final class RecordBatch {
         return (attributes() & BatchLayout.TRANSACTIONAL_BIT) != 0;
     }
 
-    /** Whether its records are for the system and not for applications. No producer may send such. */
+    /** Returns whether this is a control batch, whose records are internal. Producers must not send control batches. */
     public boolean isControl() {
         return (attributes() & BatchLayout.CONTROL_BIT) != 0;
     }
 
-    /** What the records' timestamps are relative to, in milliseconds since 1970. */
+    /** Returns the base for the records' timestamp deltas, in milliseconds since the epoch. */
     public long baseTimestampMillis() {
         return getLong(array, start + BatchLayout.BASE_TIMESTAMP);
     }
 
-    /** The largest timestamp; with {@link TimestampType#LOG_APPEND_TIME} that of every record. */
+    /**
+     * Returns the largest timestamp. With {@link TimestampType#LOG_APPEND_TIME}, this is the timestamp of every record.
+     */
     public long maxTimestampMillis() {
         return getLong(array, start + BatchLayout.MAX_TIMESTAMP);
     }
@@ -179,12 +187,12 @@ public final class RecordBatch {
         return getShort(array, start + BatchLayout.PRODUCER_EPOCH);
     }
 
-    /** The producer's sequence number of the first record. */
+    /** Returns the producer sequence number of the first record. */
     public int baseSequence() {
         return getInt(array, start + BatchLayout.BASE_SEQUENCE);
     }
 
-    /** The producer's sequence number of the last record; after {@code 2^31 - 1} comes 0. */
+    /** Returns the producer sequence number of the last record. Sequence numbers wrap from {@code 2^31 - 1} to 0. */
     public int lastSequence() {
         int base = baseSequence();
         return base == NO_SEQUENCE ? NO_SEQUENCE : base + lastOffsetDelta() & Integer.MAX_VALUE;
@@ -194,19 +202,19 @@ public final class RecordBatch {
         return size;
     }
 
-    /** Where the batch begins in the bytes that {@link #at} was given. */
+    /** Returns the position of the batch in the bytes that were passed to {@link #at}. */
     public int position() {
         return start - source.unsafeOffset();
     }
 
-    /** The batch's own bytes, header and all, without copying. */
+    /** Returns the bytes of the batch, including the header, without copying. */
     public Bytes bytes() {
         return source.slice(position(), position() + size);
     }
 
     /**
-     * Gives all records this time, in milliseconds since 1970, as {@link TimestampType#LOG_APPEND_TIME}. Changes the bytes that the batch is
-     * of.
+     * Sets the {@link TimestampType#LOG_APPEND_TIME} of all records, in milliseconds since the epoch. Modifies the
+     * underlying bytes.
      */
     public void stampAppendTime(long millis) {
         putShort(array, start + BatchLayout.ATTRIBUTES, (short) (attributes() | BatchLayout.LOG_APPEND_TIME_BIT));
@@ -215,14 +223,14 @@ public final class RecordBatch {
     }
 
     /**
-     * Checks the checksum and the header, compressed or not. Reads each byte once and decodes no record.
+     * Validates the checksum and the header. Reads each byte once and does not decompress or decode records.
      *
-     * @throws CorruptRecordBatchException BAD_CRC, or what {@link #validateHeader()} throws
+     * @throws CorruptRecordBatchException BAD_CRC, or any reason of {@link #validateHeader()}
      */
     public void validate() {
         int computed = BatchLayout.crcOf(array, start, size);
         if (computed != crc()) {
-            // Nothing else is worth saying: any field may be the damaged one.
+            // Report nothing else, because any field may be the corrupt one.
             throw corrupt(
                     Reason.BAD_CRC,
                     0,
@@ -232,10 +240,10 @@ public final class RecordBatch {
     }
 
     /**
-     * Checks that the header's fields agree with each other and with the size, without reading any further.
+     * Checks that the header fields are consistent with each other and with the batch size. Reads only the header.
      *
-     * @throws CorruptRecordBatchException BAD_ATTRIBUTES, UNSUPPORTED_CODEC, EMPTY, BAD_COUNT, BAD_OFFSET, BAD_TIMESTAMP or
-     *     BAD_PRODUCER
+     * @throws CorruptRecordBatchException BAD_ATTRIBUTES, UNSUPPORTED_CODEC, EMPTY, BAD_COUNT, BAD_OFFSET,
+     *     BAD_TIMESTAMP or BAD_PRODUCER
      */
     public void validateHeader() {
         int unknownAttributes = attributes() & 0xffff & ~BatchLayout.KNOWN_ATTRIBUTES;
@@ -243,39 +251,39 @@ public final class RecordBatch {
             throw corrupt(
                     Reason.BAD_ATTRIBUTES,
                     BatchLayout.ATTRIBUTES,
-                    String.format("bits %04x have no meaning here", unknownAttributes));
+                    String.format("unknown attribute bits %04x", unknownAttributes));
         }
         validateCount();
         if (baseOffset() < 0 || baseOffset() > Long.MAX_VALUE - recordCount()) {
             throw corrupt(
                     Reason.BAD_OFFSET,
                     BatchLayout.BASE_OFFSET,
-                    "base offset " + baseOffset() + " of " + recordCount() + " records");
+                    "base offset " + baseOffset() + " is out of range for " + recordCount() + " records");
         }
         validateTimestamps();
         validateProducer();
     }
 
     /**
-     * Sizes of a batch's records when they are not compressed, in bytes, their length fields included.
+     * The uncompressed sizes of the records in a batch, in bytes and including their length fields.
      *
-     * @param largest of the largest one
-     * @param all of all together
+     * @param largest the size of the largest record
+     * @param all the total size of all records
      */
     public record RecordSizes(int largest, int all) {}
 
-    /** {@link #validateRecords(int)} with {@link #DECOMPRESSED_BYTES_MAX}. */
+    /** Calls {@link #validateRecords(int)} with {@link #DECOMPRESSED_BYTES_MAX}. */
     public RecordSizes validateRecords() {
         return validateRecords(DECOMPRESSED_BYTES_MAX);
     }
 
     /**
-     * Checks everything: what {@link #validate()} checks, and every record to its last byte. Allocates nothing per record; if
-     * the batch is compressed, room for the decompressed records, bounded.
+     * Performs the checks of {@link #validate()} and fully validates every record. Allocates nothing per record. For a
+     * compressed batch, it allocates a bounded buffer for the decompressed records.
      *
-     * @param decompressedBytesMax of the records of a compressed batch
-     * @throws CorruptRecordBatchException what {@code validate()} throws, BAD_COMPRESSION, TOO_LARGE, and BAD_LENGTH,
-     *     BAD_VARINT, BAD_COUNT, BAD_OFFSET, BAD_ATTRIBUTES or BAD_TIMESTAMP for a record
+     * @param decompressedBytesMax the limit on the decompressed size of the records
+     * @throws CorruptRecordBatchException any reason of {@code validate()}, BAD_COMPRESSION or TOO_LARGE; for an
+     *     invalid record, BAD_LENGTH, BAD_VARINT, BAD_COUNT, BAD_OFFSET, BAD_ATTRIBUTES or BAD_TIMESTAMP
      */
     public RecordSizes validateRecords(int decompressedBytesMax) {
         validate();
@@ -289,7 +297,7 @@ public final class RecordBatch {
                 throw corrupt(
                         Reason.BAD_TIMESTAMP,
                         BatchLayout.BASE_TIMESTAMP,
-                        "base " + baseTimestampMillis() + ", but the first record's is " + cursor.timestampMillis());
+                        "base timestamp is " + baseTimestampMillis() + ", but the first record has " + cursor.timestampMillis());
             }
             max = Math.max(max, cursor.timestampMillis());
             largest = Math.max(largest, cursor.sizeInBytes());
@@ -299,22 +307,22 @@ public final class RecordBatch {
             throw corrupt(
                     Reason.BAD_TIMESTAMP,
                     BatchLayout.MAX_TIMESTAMP,
-                    "maximum " + maxTimestampMillis() + ", but the records' is " + max);
+                    "maximum timestamp is " + maxTimestampMillis() + ", but the largest record timestamp is " + max);
         }
         return new RecordSizes(largest, all);
     }
 
-    /** {@link #cursor(int)} with {@link #DECOMPRESSED_BYTES_MAX}. */
+    /** Calls {@link #cursor(int)} with {@link #DECOMPRESSED_BYTES_MAX}. */
     public RecordCursor cursor() {
         return cursor(DECOMPRESSED_BYTES_MAX);
     }
 
     /**
-     * A walk over the records from the first on, each checked when it is reached; of a compressed batch, all are decompressed
-     * now. Does not look at the checksum.
+     * Returns a cursor that validates each record as it reaches it. A compressed batch is fully decompressed by this
+     * call. Does not verify the checksum.
      *
-     * @param decompressedBytesMax of the records of a compressed batch
-     * @throws CorruptRecordBatchException BAD_COMPRESSION, TOO_LARGE, or what {@link #validateHeader()} throws
+     * @param decompressedBytesMax the limit on the decompressed size of the records
+     * @throws CorruptRecordBatchException BAD_COMPRESSION, TOO_LARGE, or any reason of {@link #validateHeader()}
      * @throws CompressionUnavailableException if the library of the batch's codec cannot be loaded
      */
     public RecordCursor cursor(int decompressedBytesMax) {
@@ -329,18 +337,18 @@ public final class RecordBatch {
             Bytes records = Codec.decompress(compression, stored, decompressedBytesMax);
             return new RecordCursor(this, records, 0, section);
         } catch (Codec.TooLargeException e) {
-            throw corrupt(Reason.TOO_LARGE, BatchLayout.RECORDS, "records of " + e.getMessage());
+            throw corrupt(Reason.TOO_LARGE, BatchLayout.RECORDS, "records are too large: " + e.getMessage());
         } catch (IOException e) {
             throw corrupt(
                     Reason.BAD_COMPRESSION,
                     BatchLayout.RECORDS,
-                    "the records are not what " + compression + " writes: " + e.getMessage());
+                    "cannot decompress the records with " + compression + ": " + e.getMessage());
         }
     }
 
     /**
-     * The records, decoded one at a time as they are asked for. Does not look at the checksum. Iterating throws what
-     * {@link #cursor()} and {@link RecordCursor#next()} throw.
+     * Returns the records, which are decoded lazily. Does not verify the checksum. Iteration throws the same exceptions
+     * as {@link #cursor()} and {@link RecordCursor#next()}.
      */
     public Iterable<StoredRecord> records() {
         return () -> new RecordIterator(cursor());
@@ -354,16 +362,16 @@ public final class RecordBatch {
     void validateCount() {
         int count = recordCount();
         if (count == 0) {
-            throw corrupt(Reason.EMPTY, BatchLayout.RECORD_COUNT, "a batch has at least one record");
+            throw corrupt(Reason.EMPTY, BatchLayout.RECORD_COUNT, "a batch must have at least one record");
         }
         if (count < 0) {
-            throw corrupt(Reason.BAD_COUNT, BatchLayout.RECORD_COUNT, "record count " + count);
+            throw corrupt(Reason.BAD_COUNT, BatchLayout.RECORD_COUNT, "negative record count " + count);
         }
         if (lastOffsetDelta() != count - 1) {
             throw corrupt(
                     Reason.BAD_COUNT,
                     BatchLayout.LAST_OFFSET_DELTA,
-                    "last offset delta " + lastOffsetDelta() + " with " + count + " records");
+                    "last offset delta " + lastOffsetDelta() + " does not match record count " + count);
         }
         int section = size - BatchLayout.RECORDS;
         if (compression() == Compression.NONE && count > section / BatchLayout.RECORD_SIZE_MIN) {
@@ -378,39 +386,40 @@ public final class RecordBatch {
         long base = baseTimestampMillis();
         long max = maxTimestampMillis();
         if (base < NO_TIMESTAMP) {
-            throw corrupt(Reason.BAD_TIMESTAMP, BatchLayout.BASE_TIMESTAMP, "base timestamp " + base);
+            throw corrupt(Reason.BAD_TIMESTAMP, BatchLayout.BASE_TIMESTAMP, "invalid base timestamp " + base);
         }
         if (max < NO_TIMESTAMP) {
-            throw corrupt(Reason.BAD_TIMESTAMP, BatchLayout.MAX_TIMESTAMP, "maximum timestamp " + max);
+            throw corrupt(Reason.BAD_TIMESTAMP, BatchLayout.MAX_TIMESTAMP, "invalid maximum timestamp " + max);
         }
-        // The broker's clock owes nothing to the producer's, which the base stays relative to.
+        // With log append time, the maximum comes from the broker's clock and the base from the producer's, so they are
+        // not comparable.
         if (max < base && timestampType() == TimestampType.CREATE_TIME) {
             throw corrupt(
                     Reason.BAD_TIMESTAMP,
                     BatchLayout.MAX_TIMESTAMP,
-                    "maximum timestamp " + max + " is less than the first, " + base);
+                    "maximum timestamp " + max + " is less than base timestamp " + base);
         }
     }
 
     private void validateProducer() {
         if (producerId() < NO_PRODUCER_ID) {
-            throw corrupt(Reason.BAD_PRODUCER, BatchLayout.PRODUCER_ID, "producer id " + producerId());
+            throw corrupt(Reason.BAD_PRODUCER, BatchLayout.PRODUCER_ID, "invalid producer id " + producerId());
         }
         if (!hasProducer()) {
-            return; // Epoch and sequence have no meaning then.
+            return; // The epoch and the sequence number are unused.
         }
         if (producerEpoch() < 0) {
             throw corrupt(
                     Reason.BAD_PRODUCER,
                     BatchLayout.PRODUCER_EPOCH,
-                    "producer " + producerId() + " with epoch " + producerEpoch());
+                    "producer " + producerId() + " has invalid epoch " + producerEpoch());
         }
-        // The system's own records about a producer are not in the producer's sequence.
+        // Control batches are not part of the producer's sequence.
         if (baseSequence() < 0 && !isControl()) {
             throw corrupt(
                     Reason.BAD_PRODUCER,
                     BatchLayout.BASE_SEQUENCE,
-                    "producer " + producerId() + " with sequence " + baseSequence());
+                    "producer " + producerId() + " has invalid base sequence " + baseSequence());
         }
     }
 

@@ -10,23 +10,23 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes one batch of bounded size, record by record into one growing array.
+ * A builder for one batch of bounded size. Records are written directly into a single growing array.
  *
  * <pre>{@code
  * var builder = new RecordBatchBuilder(maxBytes);
  * if (!builder.tryAppend(now, key, value, headers)) {
- *     send(builder.build());          // Full: this record begins the next batch.
+ *     send(builder.build()); // The batch is full; this record starts the next one.
  * }
  * }</pre>
  *
- * <p>Offsets begin at 0 until the leader assigns them ({@link RecordBatches#assignOffsets}). Not thread-safe.
+ * <p>Offsets start at 0 until the leader assigns them ({@link RecordBatches#assignOffsets}). Not thread-safe.
  */
 public final class RecordBatchBuilder {
     private static final int CAPACITY_INITIAL = 1024;
 
     private final int sizeMax;
     private byte[] array;
-    /** Where the next record goes: the batch's size so far. */
+    /** The write position, which is also the current size of the batch. */
     private int end = BatchLayout.RECORDS;
 
     private int count;
@@ -38,53 +38,54 @@ public final class RecordBatchBuilder {
     private boolean built;
 
     /**
-     * An empty batch.
+     * Creates an empty batch.
      *
-     * @param sizeMax the most bytes that the batch may have, its header of {@link RecordBatch#HEADER_SIZE} included
-     * @throws IllegalArgumentException if not even the header fits
+     * @param sizeMax the maximum batch size in bytes, including the header ({@link RecordBatch#HEADER_SIZE})
+     * @throws IllegalArgumentException if the maximum is smaller than the header
      */
     public RecordBatchBuilder(int sizeMax) {
         this(sizeMax, CAPACITY_INITIAL);
     }
 
     /**
-     * An empty batch that will probably have this size: then its array need not grow.
+     * Creates an empty batch and preallocates the expected size.
      *
-     * @throws IllegalArgumentException as {@link #RecordBatchBuilder(int)}
+     * @throws IllegalArgumentException see {@link #RecordBatchBuilder(int)}
      */
     public RecordBatchBuilder(int sizeMax, int sizeExpected) {
         if (sizeMax < RecordBatch.HEADER_SIZE) {
             throw new IllegalArgumentException(
-                    "a batch has at least " + RecordBatch.HEADER_SIZE + " bytes, not " + sizeMax);
+                    "maximum batch size must be at least " + RecordBatch.HEADER_SIZE + " bytes, but is " + sizeMax);
         }
         this.sizeMax = sizeMax;
         this.array = new byte[Math.min(sizeMax, Math.max(CAPACITY_INITIAL, sizeExpected))];
     }
 
     /**
-     * The size of a batch of this one record: what a limit on the size of a message is held against.
+     * Returns the size of a batch that contains only this record. Message size limits are checked against this value.
      *
-     * @return in bytes; a long, since it can pass {@code 2^31}
+     * @return the size in bytes, which may exceed {@code 2^31}
      */
     public static long sizeOfBatchOf(@Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
         return RecordBatch.HEADER_SIZE + withLength(sizeOfBody(0, 0, key, value, headers));
     }
 
     /**
-     * Appends a record, if it fits.
+     * Appends a record if it fits.
      *
-     * @param timestampMillis since 1970, or {@link RecordBatch#NO_TIMESTAMP}
-     * @return false if the batch would pass its bound; it is unchanged then. A record that an empty batch has no room for
-     *     fits into none: see {@link #sizeOfBatchOf}
+     * @param timestampMillis milliseconds since the epoch, or {@link RecordBatch#NO_TIMESTAMP}
+     * @return false if the batch would exceed its maximum size, in which case it is unchanged. A record that does not
+     *     fit into an empty batch can never be appended; see {@link #sizeOfBatchOf}
      * @throws IllegalArgumentException if the timestamp is less than -1
      * @throws IllegalStateException after {@link #build()}
      */
     public boolean tryAppend(long timestampMillis, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
         requireNotBuilt();
         if (timestampMillis < RecordBatch.NO_TIMESTAMP) {
-            throw new IllegalArgumentException("a timestamp is 0 or more, or -1 for none, not " + timestampMillis);
+            throw new IllegalArgumentException("timestamp must be 0 or greater, or -1 for none, but is " + timestampMillis);
         }
-        // Both are -1 or more: only from -1 to the largest long it wraps around, and back when it is added again.
+        // Both values are at least -1, so the delta overflows only from -1 to Long.MAX_VALUE. Adding it to the base
+        // reverses that overflow.
         long timestampDelta = count == 0 ? 0 : timestampMillis - baseTimestampMillis;
         long body = sizeOfBody(timestampDelta, count, key, value, headers);
         long size = end + withLength(body);
@@ -102,9 +103,9 @@ public final class RecordBatchBuilder {
     }
 
     /**
-     * The size that the batch would have with this record too, whether it fits or not.
+     * Returns the size that the batch would have with this record, regardless of whether it fits.
      *
-     * @return in bytes; a long, since it can pass {@code 2^31}
+     * @return the size in bytes, which may exceed {@code 2^31}
      */
     public long sizeWith(long timestampMillis, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
         long timestampDelta = count == 0 ? 0 : timestampMillis - baseTimestampMillis;
@@ -112,18 +113,17 @@ public final class RecordBatchBuilder {
     }
 
     /**
-     * Makes it the batch of an idempotent producer. May be called until the batch is built, since a producer numbers batches
-     * when it sends them.
+     * Sets the idempotent producer's id, epoch and sequence number. May be called at any time before the batch is
+     * built, because a producer assigns sequence numbers when it sends a batch.
      *
-     * @param baseSequence the first record's sequence number
-     * @throws IllegalArgumentException if one of them is negative
+     * @param baseSequence the sequence number of the first record
+     * @throws IllegalArgumentException if an argument is negative
      * @throws IllegalStateException after {@link #build()}
      */
     public RecordBatchBuilder producer(long producerId, short producerEpoch, int baseSequence) {
         requireNotBuilt();
         if (producerId < 0 || producerEpoch < 0 || baseSequence < 0) {
-            throw new IllegalArgumentException("producer " + producerId + ", epoch " + producerEpoch + ", sequence "
-                    + baseSequence + ": all are 0 or more");
+            throw new IllegalArgumentException("producer id, epoch and sequence must not be negative, but are " + producerId + ", " + producerEpoch + " and " + baseSequence);
         }
         this.producerId = producerId;
         this.producerEpoch = producerEpoch;
@@ -135,39 +135,41 @@ public final class RecordBatchBuilder {
         return count;
     }
 
-    /** The size that the batch has if built now. */
+    /** Returns the current uncompressed size of the batch. */
     public int sizeInBytes() {
         return end;
     }
 
     /**
-     * The finished batch. The builder gives its array away instead of copying it and takes no further calls.
+     * Builds the uncompressed batch. The result takes over the builder's array, so the builder cannot be used
+     * afterwards.
      *
-     * @throws IllegalStateException if there are no records, or the second time
+     * @throws IllegalStateException if the batch is empty or has already been built
      */
     public Bytes build() {
         return build(Compression.NONE);
     }
 
     /**
-     * The finished batch, compressed if that makes it smaller. The builder takes no further calls.
+     * Builds the batch, compressing it if that makes it smaller. The builder cannot be used afterwards.
      *
-     * @throws IllegalStateException if there are no records, or the second time
+     * @throws IllegalStateException if the batch is empty or has already been built
      */
     public Bytes build(Compression wanted) {
         return build(wanted, CompressionTypes.ANY);
     }
 
     /**
-     * The finished batch, compressed as wanted, or otherwise if that is not allowed. Where it must be compressed and does not become
-     * smaller by it, it may pass its bound. The builder takes no further calls.
+     * Builds the batch with the preferred codec, or with another codec if the preferred one is not allowed. If
+     * compression is mandatory and does not reduce the size, the batch may exceed its maximum size. The builder cannot
+     * be used afterwards.
      *
-     * @throws IllegalStateException if there are no records, or the second time
+     * @throws IllegalStateException if the batch is empty or has already been built
      */
     public Bytes build(Compression wanted, CompressionTypes types) {
         requireNotBuilt();
         if (count == 0) {
-            throw new IllegalStateException("a batch has at least one record");
+            throw new IllegalStateException("a batch must have at least one record");
         }
         built = true;
         Compression closest = types.closestTo(wanted);
@@ -188,7 +190,10 @@ public final class RecordBatchBuilder {
         return Bytes.wrap(array, 0, end);
     }
 
-    /** Puts the compressed records in the place of the records, unless they are no smaller and need not be compressed. */
+    /**
+     * Replaces the records with their compressed form if that is smaller or compression is mandatory. Returns whether
+     * it did.
+     */
     private boolean compress(Compression wanted, boolean always) {
         if (wanted == Compression.NONE) {
             return false;
@@ -258,7 +263,7 @@ public final class RecordBatchBuilder {
 
     private void requireNotBuilt() {
         if (built) {
-            throw new IllegalStateException("the batch is built");
+            throw new IllegalStateException("the batch has already been built");
         }
     }
 }

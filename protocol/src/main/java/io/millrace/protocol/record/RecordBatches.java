@@ -4,32 +4,32 @@ import io.millrace.protocol.Bytes;
 import java.util.Iterator;
 import java.util.NoSuchElementException;
 
-/** Batches one after another, as requests, log entries and fetch responses have them. */
+/** Operations on sequences of batches, as found in requests, log entries and fetch responses. */
 public final class RecordBatches {
     private RecordBatches() {}
 
     /**
-     * The batches that fill these bytes from the first to the last, none if there are none. Each is found when it is asked
-     * for, and not validated.
+     * Returns the batches that make up these bytes. They are located lazily and are not validated.
      *
-     * <p>Iterating throws {@link CorruptRecordBatchException}, as {@link RecordBatch#at}, where no whole batch begins: a cut
-     * at the end is not passed over.
+     * <p>Like {@link RecordBatch#at}, iteration throws {@link CorruptRecordBatchException} at an incomplete batch. A
+     * truncated last batch is not ignored.
      */
     public static Iterable<RecordBatch> iterate(Bytes batches) {
         return () -> new BatchIterator(batches);
     }
 
     /**
-     * Numbers the records of all batches in {@code array[from, to)} without gaps and stamps each batch with the leader's
-     * epoch, in place. Neither field is covered by the checksum, which stays as it is and is not looked at.
+     * Assigns consecutive offsets to the records of all batches in {@code array[from, to)} and sets the leader epoch of
+     * each batch, in place. The checksum covers neither field, so it is neither verified nor changed.
      *
-     * <p>Whoever calls this owns the array: it must not be behind a {@link Bytes} that others hold.
+     * <p>The caller must own the array. It must not back a {@link Bytes} that is shared with other code.
      *
-     * @param firstOffset of the first record, 0 or more
+     * @param firstOffset the offset of the first record, 0 or greater
      * @return the offset after the last record
-     * @throws CorruptRecordBatchException before anything is written, if one of the batches is not framed correctly or its
-     *     record count is not credible; not for its old offset
-     * @throws IllegalArgumentException before anything is written, if the offsets are negative or pass {@code 2^63 - 1}
+     * @throws CorruptRecordBatchException if a batch has invalid framing or an implausible record count (its previous
+     *     offset is ignored); nothing is modified in that case
+     * @throws IllegalArgumentException if the offsets would be negative or exceed {@code 2^63 - 1}; nothing is modified
+     *     in that case
      * @throws IndexOutOfBoundsException if the range is not inside the array
      */
     public static long assignOffsets(byte[] array, int from, int to, long firstOffset, int leaderEpoch) {
@@ -40,7 +40,7 @@ public final class RecordBatches {
             total += batch.recordCount();
         }
         if (firstOffset < 0 || firstOffset > Long.MAX_VALUE - total) {
-            throw new IllegalArgumentException("cannot number " + total + " records from " + firstOffset + " on");
+            throw new IllegalArgumentException("cannot assign offsets to " + total + " records starting at " + firstOffset);
         }
         long next = firstOffset;
         for (RecordBatch batch : iterate(range)) {

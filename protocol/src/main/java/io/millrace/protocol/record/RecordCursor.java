@@ -6,8 +6,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Walks the records of a batch in place: one object for all of them. Stands before the first one until {@link #next()};
- * the other methods are about the record that it reached, and allocate only what they return.
+ * A cursor that iterates over the records of a batch in place, without creating an object per record. It is positioned
+ * before the first record until {@link #next()} is called. The other methods refer to the current record and allocate
+ * only their result.
  *
  * <pre>{@code
  * RecordCursor cursor = batch.cursor();
@@ -22,7 +23,7 @@ public final class RecordCursor {
     static final int NOT_COMPRESSED = -1;
 
     private final byte[] array;
-    /** Where position 0 of error messages is, in the array. */
+    /** The array index that error messages report as position 0. */
     private final int origin;
 
     private final int compressedAt;
@@ -34,7 +35,7 @@ public final class RecordCursor {
     private final long maxTimestampMillis;
     private final boolean logAppendTime;
 
-    /** The next byte to read; all positions are in the array. */
+    /** The array index of the next byte to read. */
     private int at;
 
     private int index = -1;
@@ -48,12 +49,12 @@ public final class RecordCursor {
     private int headerCount;
 
     /**
-     * For {@link RecordBatch}, which has checked its header.
+     * Creates a cursor over a batch whose header {@link RecordBatch} has validated.
      *
-     * @param section the records, uncompressed
-     * @param origin where position 0 of error messages is, in the section's array
-     * @param compressedAt the position of all errors, since a record in a compressed batch has none of its own; or
-     *     {@link #NOT_COMPRESSED}
+     * @param section the uncompressed records
+     * @param origin the index in the section's array that error messages report as position 0
+     * @param compressedAt the position to report for all errors, because records in a compressed batch have no position
+     *     of their own; or {@link #NOT_COMPRESSED}
      */
     RecordCursor(RecordBatch batch, Bytes section, int origin, int compressedAt) {
         this.array = section.unsafeArray();
@@ -69,17 +70,17 @@ public final class RecordCursor {
         this.logAppendTime = batch.timestampType() == TimestampType.LOG_APPEND_TIME;
     }
 
-    /** Whether {@link #next()} would read another record, or throw for it. */
+    /** Returns whether there is another record for {@link #next()} to read. That record may be invalid. */
     public boolean hasNext() {
         return index + 1 < count;
     }
 
     /**
-     * Moves on to the next record and checks it to its last byte.
+     * Advances to the next record and fully validates it.
      *
-     * @return false after the last one
-     * @throws CorruptRecordBatchException BAD_LENGTH, BAD_VARINT, BAD_COUNT, BAD_OFFSET, BAD_ATTRIBUTES or BAD_TIMESTAMP;
-     *     the cursor is of no use then
+     * @return false if there are no more records
+     * @throws CorruptRecordBatchException BAD_LENGTH, BAD_VARINT, BAD_COUNT, BAD_OFFSET, BAD_ATTRIBUTES or
+     *     BAD_TIMESTAMP; the cursor is unusable afterwards
      */
     public boolean next() {
         if (!hasNext()) {
@@ -89,11 +90,11 @@ public final class RecordCursor {
         recordStart = at;
         int length = readVarint(sectionEnd);
         if (length < BatchLayout.RECORD_SIZE_MIN - 1 || length > sectionEnd - at) {
-            throw corrupt(Reason.BAD_LENGTH, "length " + length + " with " + (sectionEnd - at) + " bytes to the end");
+            throw corrupt(Reason.BAD_LENGTH, "invalid record length " + length + " with " + (sectionEnd - at) + " bytes remaining");
         }
         int end = at + length;
         if (array[at] != 0) {
-            throw corrupt(Reason.BAD_ATTRIBUTES, "record attributes " + array[at] + " have no meaning here");
+            throw corrupt(Reason.BAD_ATTRIBUTES, "unknown record attributes " + array[at]);
         }
         at++;
         readTimestamp(end);
@@ -121,17 +122,19 @@ public final class RecordCursor {
         return baseOffset + index;
     }
 
-    /** The record's timestamp, or the batch's if that is a log append time; {@link RecordBatch#NO_TIMESTAMP} if none. */
+    /**
+     * Returns the record's timestamp, the batch's log append time if it has one, or {@link RecordBatch#NO_TIMESTAMP}.
+     */
     public long timestampMillis() {
         return logAppendTime ? maxTimestampMillis : timestampMillis;
     }
 
-    /** A slice of the batch. */
+    /** Returns the key as a slice of the batch. */
     public @Nullable Bytes key() {
         return slice(keyAt, keySize);
     }
 
-    /** A slice of the batch. */
+    /** Returns the value as a slice of the batch. */
     public @Nullable Bytes value() {
         return slice(valueAt, valueSize);
     }
@@ -140,14 +143,14 @@ public final class RecordCursor {
         return headerCount;
     }
 
-    /** The headers, decoded anew each time. A key that is not UTF-8 has U+FFFD where it is not. */
+    /** Decodes the headers on each call. Malformed UTF-8 in a key is replaced with U+FFFD. */
     public List<Header> headers() {
         if (headerCount == 0) {
             return List.of();
         }
         int resume = at;
         at = headersAt;
-        Header[] headers = new Header[headerCount]; // Bounded by next(), which also checked what is read here.
+        Header[] headers = new Header[headerCount]; // next() has already validated the count and the headers.
         for (int i = 0; i < headers.length; i++) {
             int nameSize = readVarint(sectionEnd);
             String name = Bytes.wrap(array, at, nameSize).toUtf8();
@@ -160,12 +163,12 @@ public final class RecordCursor {
         return List.of(headers);
     }
 
-    /** All of the record, as slices of the batch. */
+    /** Returns the current record, backed by slices of the batch. */
     public StoredRecord toRecord() {
         return new StoredRecord(offset(), timestampMillis(), key(), value(), headers());
     }
 
-    /** The record's size in the batch, its length field included. */
+    /** Returns the encoded size of the record, including its length field. */
     public int sizeInBytes() {
         return at - recordStart;
     }
@@ -173,18 +176,17 @@ public final class RecordCursor {
     private void readTimestamp(int end) {
         long delta = readVarlong(end);
         timestampMillis = baseTimestampMillis + delta;
-        // A sum past the largest long is less than -1 too; from -1 to the largest long, the delta itself has wrapped
-        // around.
-        // With log append time the delta is what remains of the producer's clock: it must be readable, and means
-        // nothing.
+        // A sum that overflows is also less than -1. From -1 to Long.MAX_VALUE, the delta itself has overflowed and the
+        // sum is correct. With log append time, the delta is left over from the producer's clock: it must be decodable
+        // but is ignored.
         if (!logAppendTime && timestampMillis < RecordBatch.NO_TIMESTAMP) {
-            throw corrupt(Reason.BAD_TIMESTAMP, "timestamp delta " + delta + " to " + baseTimestampMillis);
+            throw corrupt(Reason.BAD_TIMESTAMP, "timestamp delta " + delta + " is out of range for base timestamp " + baseTimestampMillis);
         }
     }
 
     private void skipHeaders(int end) {
         if (headerCount < 0 || headerCount > (end - at) / BatchLayout.HEADER_SIZE_MIN) {
-            throw corrupt(Reason.BAD_COUNT, headerCount + " headers in " + (end - at) + " bytes");
+            throw corrupt(Reason.BAD_COUNT, "invalid header count " + headerCount + " with " + (end - at) + " bytes remaining");
         }
         for (int i = 0; i < headerCount; i++) {
             int nameSize = readLength(end, "header key");
@@ -196,18 +198,18 @@ public final class RecordCursor {
         }
     }
 
-    /** Reads the length of bytes that must fit before {@code end}; -1 for null. */
+    /** Reads the length of a field that must not extend past {@code end}. A length of -1 means null. */
     private int readLength(int end, String what) {
         int length = readVarint(end);
         if (length < -1 || length > end - at) {
             throw corrupt(
                     Reason.BAD_LENGTH,
-                    what + " length " + length + " with " + (end - at) + " bytes to the record's end");
+                    "invalid " + what + " length " + length + " with " + (end - at) + " bytes remaining in the record");
         }
         return length;
     }
 
-    /** Passes so many bytes, none for null, and returns where they began. */
+    /** Skips a field of the given size (-1 for null) and returns its start position. */
     private int skip(int size) {
         int from = at;
         at += Math.max(size, 0);
@@ -223,7 +225,7 @@ public final class RecordCursor {
         for (int shift = 0; ; shift += 7) {
             byte b = readVarintByte(end);
             if (shift == 28 && (b & 0xf0) != 0) {
-                throw corrupt(Reason.BAD_VARINT, "a varint of more than 32 bits");
+                throw corrupt(Reason.BAD_VARINT, "varint exceeds 32 bits");
             }
             raw |= (b & 0x7f) << shift;
             if (b >= 0) {
@@ -237,7 +239,7 @@ public final class RecordCursor {
         for (int shift = 0; ; shift += 7) {
             byte b = readVarintByte(end);
             if (shift == 63 && (b & 0xfe) != 0) {
-                throw corrupt(Reason.BAD_VARINT, "a varlong of more than 64 bits");
+                throw corrupt(Reason.BAD_VARINT, "varlong exceeds 64 bits");
             }
             raw |= (b & 0x7fL) << shift;
             if (b >= 0) {
@@ -248,12 +250,12 @@ public final class RecordCursor {
 
     private byte readVarintByte(int end) {
         if (at >= end) {
-            throw corrupt(Reason.BAD_LENGTH, "what contains it ends within a varint");
+            throw corrupt(Reason.BAD_LENGTH, "varint is truncated");
         }
         return array[at++];
     }
 
-    /** The position is the record's: its number is what a user can look up. */
+    /** Creates an exception that reports the position and index of the current record, which a user can look up. */
     private CorruptRecordBatchException corrupt(Reason reason, String detail) {
         int position = compressedAt == NOT_COMPRESSED ? recordStart - origin : compressedAt;
         return new CorruptRecordBatchException(reason, position, "record " + index + " of " + count + ": " + detail);

@@ -9,12 +9,12 @@ import java.util.Arrays;
 import org.xerial.snappy.Snappy;
 
 /**
- * Snappy data as Kafka's clients write it, in the framing of the snappy-java library: a header of 16 bytes (0x82 "SNAPPY" 0,
- * version and compatible version as int32), then blocks, each an int32 length and so many bytes of raw snappy. Without that
- * header, all of it is one raw block, as some clients write it.
+ * The snappy framing of Kafka's clients, which comes from the snappy-java library. A 16-byte header (0x82 "SNAPPY" 0,
+ * then the version and the compatible version as int32) is followed by blocks. Each block is an int32 length and that
+ * many bytes of raw snappy data. Some clients omit the header and write a single raw block.
  *
- * <p>The library's own stream would allocate whatever the first bytes of a block claim it unpacks to; here that is held
- * against the bound first.
+ * <p>The library's own stream allocates whatever uncompressed size a block declares. This class checks that size
+ * against the limit first.
  */
 final class SnappyBlocks {
     private static final byte[] MAGIC = {(byte) 0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
@@ -55,7 +55,7 @@ final class SnappyBlocks {
             int length = end - at < Integer.BYTES ? -1 : getInt(in, at);
             at += Integer.BYTES;
             if (length < 0 || length > end - at) {
-                throw new IOException("a block of " + length + " bytes with " + (end - at) + " left");
+                throw new IOException("invalid block length " + length + " with " + (end - at) + " bytes remaining");
             }
             out.unpack(in, at, length);
             at += length;

@@ -5,17 +5,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A record as a batch holds it. Key, value and header values are slices of the batch, which stays in memory while they do.
+ * A record read from a batch. The key, the value and the header values are slices of the batch and keep it in memory.
  *
- * @param offset its place in the partition, once the leader has assigned it; before that, in the batch
- * @param timestampMillis since 1970, or {@link RecordBatch#NO_TIMESTAMP}
- * @param key may be null, which is not the same as empty
- * @param value may be null, which is not the same as empty
- * @param headers in the order in which the producer gave them
+ * @param offset the offset in the partition once the leader has assigned it, and before that the index in the batch
+ * @param timestampMillis milliseconds since the epoch, or {@link RecordBatch#NO_TIMESTAMP}
+ * @param key the key; null is distinct from empty
+ * @param value the value; null is distinct from empty
+ * @param headers the headers in the producer's order
  */
 public record StoredRecord(
         long offset, long timestampMillis, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
-    /** Takes a copy of the headers, unless they cannot change. */
+    /** Copies the header list unless it is already immutable. */
     public StoredRecord {
         headers = List.copyOf(headers);
     }

@@ -1,9 +1,11 @@
 package io.millrace.protocol.record;
 
-/** Whose clock a batch's timestamps are from: bit 3 of its attributes. */
+/** The source of a batch's timestamps. Stored in bit 3 of the batch attributes. */
 public enum TimestampType {
-    /** The producer's: each record has its own. */
+    /** The producer set a timestamp for each record. */
     CREATE_TIME,
-    /** The broker's: all records have the batch's {@code maxTimestamp}, whatever their deltas say. */
+    /**
+     * The broker set the timestamp. All records have the batch's {@code maxTimestamp}, and their deltas are ignored.
+     */
     LOG_APPEND_TIME
 }

@@ -1,10 +1,10 @@
 package io.millrace.protocol.record;
 
-/** UTF-8 straight into the batch: a record's size is needed before its bytes, and neither needs an array of its own. */
+/** A UTF-8 encoder that computes sizes and writes directly into a batch without allocating intermediate arrays. */
 final class Utf8 {
     private Utf8() {}
 
-    /** Whether each surrogate has its other half; only then can UTF-8 say it. */
+    /** Returns whether the text has no unpaired surrogates, which UTF-8 cannot encode. */
     static boolean canEncode(String text) {
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);
@@ -20,20 +20,20 @@ final class Utf8 {
         return true;
     }
 
-    /** The number of bytes of a text that {@link #canEncode} accepts; a long, since it can pass {@code 2^31}. */
+    /** Returns the encoded size of a text that {@link #canEncode} accepts. The result may exceed {@code 2^31}. */
     static long sizeOf(String text) {
         long size = text.length();
         for (int i = 0; i < text.length(); i++) {
             char c = text.charAt(i);
             if (c >= 0x80) {
-                // Each half of a surrogate pair counts for two of its four bytes.
+                // A surrogate pair takes four bytes, so each half counts as two.
                 size += c < 0x800 || Character.isSurrogate(c) ? 1 : 2;
             }
         }
         return size;
     }
 
-    /** Writes a text that {@link #canEncode} accepts from {@code at} on and returns where it ends. */
+    /** Writes a text that {@link #canEncode} accepts at index {@code at} and returns the end index. */
     static int write(byte[] target, int at, String text) {
         int end = at;
         for (int i = 0; i < text.length(); i++) {

@@ -1,21 +1,21 @@
 package io.millrace.protocol.record;
 
 /**
- * Writes zigzag base-128 integers, as Protocol Buffers' {@code sint32} and {@code sint64}.
+ * An encoder for zigzag base-128 integers, the same as {@code sint32} and {@code sint64} in Protocol Buffers.
  *
- * <p>One pair of methods for both: the zigzag of an {@code int} has the same bits whether computed in 32 or in 64 bits.
- * Reading is in {@link RecordCursor}, where the bounds are known.
+ * <p>The same methods serve both types, because zigzag encoding of an {@code int} gives the same bits in 32 and 64
+ * bits. Decoding is in {@link RecordCursor}, which knows the bounds.
  */
 final class Varint {
     private Varint() {}
 
-    /** How many bytes the value takes: 1 to 10. */
+    /** Returns the encoded size of the value: 1 to 10 bytes. */
     static int sizeOf(long value) {
         int bits = Long.SIZE - Long.numberOfLeadingZeros(zigzag(value));
         return Math.max(1, (bits + 6) / 7);
     }
 
-    /** Writes the value from {@code at} on and returns where it ends. */
+    /** Writes the value at index {@code at} and returns the end index. */
     static int write(byte[] target, int at, long value) {
         int end = at;
         long rest = zigzag(value);

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class FrameAssemblerTest {
     private static final int WANTED_MAX = 3;
 
-    /** Writes down what it is told. */
+    /** A handler that records its callbacks. */
     private static final class Notes implements FrameTaker {
         final List<String> heard = new ArrayList<>();
 
@@ -49,7 +49,7 @@ class FrameAssemblerTest {
     }
 
     @Test
-    void framesAreFoundWhereverTheStreamIsCut() {
+    void reassemblesFramesSplitAtAnyPosition() {
         ByteBuffer stream = stream("abc", "", "four", "d", "a frame longer than what is kept", "e", "");
         List<Integer> ends = List.of(0, 7, 11, 19, 24, 60, 65, 69);
         for (int cut = 0; cut <= stream.limit(); cut++) {
@@ -72,13 +72,13 @@ class FrameAssemblerTest {
     }
 
     @Test
-    void whatCannotBeALengthIsRefused() {
+    void rejectsNegativeOrOversizedLength() {
         FrameAssembler assembler = new FrameAssembler(FrameTaker.upTo(() -> 10, frame -> {}));
         assertThatThrownBy(
                         () -> assembler.take(ByteBuffer.allocate(4).putInt(-1).flip()))
                 .isInstanceOf(IllegalArgumentException.class);
         FrameAssembler another = new FrameAssembler(FrameTaker.upTo(() -> 10, frame -> {}));
         assertThatThrownBy(() -> another.take(ByteBuffer.allocate(4).putInt(11).flip()))
-                .hasMessageContaining("10 are the most");
+                .hasMessageContaining("the limit is 10");
     }
 }

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class LinkChannelTest {
     @Test
-    void aPeerThatIsLostIsNoticedWithinAMinute() throws IOException {
+    void keepAliveDetectsDeadPeerWithinOneMinute() throws IOException {
         try (SocketChannel channel = SocketChannel.open()) {
             LinkChannel.keepAlive(channel);
             assertThat(channel.getOption(StandardSocketOptions.SO_KEEPALIVE)).isTrue();

@@ -30,7 +30,7 @@ class ByteStringsTest {
     }
 
     @Test
-    void piecesOfAMessageAreWhatProtobufWrites() throws InvalidProtocolBufferException {
+    void encodedPiecesMatchProtobufOutput() throws InvalidProtocolBufferException {
         for (int size : new int[] {0, 1, 127, 128, 480, 500, 511, 512, 513, 1_000, 4_000}) {
             ByteString one = UnsafeByteOperations.unsafeWrap(log, 50, size);
             FetchStreamResponse answer = FetchStreamResponse.newBuilder()
@@ -48,7 +48,7 @@ class ByteStringsTest {
     }
 
     @Test
-    void aLargeFieldIsNotCopied() {
+    void largeFieldIsNotCopied() {
         ProduceStreamRequest request = ProduceStreamRequest.newBuilder()
                 .setCorrelationId(1)
                 .setRequest(ProduceRequest.newBuilder()
@@ -57,7 +57,8 @@ class ByteStringsTest {
                 .build();
         List<ByteBuffer> pieces = ByteStrings.encode(request);
         log[4_500] ^= 1;
-        assertThat(joined(pieces)).isEqualTo(request.toByteArray()); // so it sees what its source is told
+        // the pieces reflect the change to the source array
+        assertThat(joined(pieces)).isEqualTo(request.toByteArray());
         assertThat(pieces).anyMatch(piece -> piece.remaining() > 4_000);
     }
 }

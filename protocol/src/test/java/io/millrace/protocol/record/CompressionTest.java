@@ -16,13 +16,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.xerial.snappy.Snappy;
 
-/** What {@link KafkaCompatibilityTest} cannot ask of Kafka: bounds, and input from hostile peers. */
+/** Tests for size limits and malicious input, which {@link KafkaCompatibilityTest} cannot compare with Kafka. */
 class CompressionTest {
     private static final int MIB = 1 << 20;
 
     @ParameterizedTest
     @EnumSource(names = "NONE", mode = EnumSource.Mode.EXCLUDE)
-    void whatShrinksIsCompressedAndWhatDoesNotIsLeftAsItIs(Compression compression) {
+    void compressesOnlyIfResultIsSmaller(Compression compression) {
         byte[] noise = new byte[10_000];
         new Random(1).nextBytes(noise);
 
@@ -37,7 +37,7 @@ class CompressionTest {
 
     @ParameterizedTest
     @EnumSource(names = "NONE", mode = EnumSource.Mode.EXCLUDE)
-    void aBatchThatUnpacksToMoreThanAllowedIsRefused(Compression compression) {
+    void rejectsBatchThatDecompressesBeyondLimit(Compression compression) {
         Bytes plain = batch(Compression.NONE, new byte[4 * MIB]);
         int records = plain.size() - RecordBatch.HEADER_SIZE;
         RecordBatch bomb = RecordBatch.at(batch(compression, new byte[4 * MIB]), 0);
@@ -48,8 +48,8 @@ class CompressionTest {
     }
 
     @Test
-    void aBlockThatOnlyClaimsToBeLargeAllocatesNothing() {
-        // Raw snappy begins with the length that it unpacks to: here 2 GiB - 1, in five bytes.
+    void rejectsOversizedSnappyBlockWithoutAllocating() {
+        // Raw snappy starts with the uncompressed length, here 2 GiB - 1 in five bytes.
         Bytes claim = Bytes.wrap(new byte[] {(byte) 0xff, (byte) 0xff, (byte) 0xff, (byte) 0xff, 7, 0, 0});
 
         assertThatExceptionOfType(Codec.TooLargeException.class)
@@ -57,7 +57,7 @@ class CompressionTest {
     }
 
     @Test
-    void snappyWithoutBlocksIsRead() throws Exception {
+    void readsRawSnappyWithoutFraming() throws Exception {
         byte[] plain = new byte[100_000];
         Arrays.fill(plain, (byte) 3);
 
@@ -67,7 +67,7 @@ class CompressionTest {
     }
 
     @Property(tries = 2000)
-    void damagedCompressedBytesAreRefusedOrReadAndNothingElse(@ForAll Compression compression, @ForAll Random random) {
+    void corruptCompressedDataIsReadOrRejectedAsCorrupt(@ForAll Compression compression, @ForAll Random random) {
         byte[] value = new byte[3_000];
         for (int i = 0; i < value.length; i++) {
             value[i] = (byte) random.nextInt(4);
@@ -87,7 +87,7 @@ class CompressionTest {
 
     @ParameterizedTest
     @EnumSource(names = "NONE", mode = EnumSource.Mode.EXCLUDE)
-    void compressedBytesThatEndEarlyAreRefused(Compression compression) {
+    void rejectsTruncatedCompressedData(Compression compression) {
         byte[] whole = batch(compression, new byte[100_000]).toByteArray();
         for (int size = RecordBatch.HEADER_SIZE; size < whole.length; size++) {
             byte[] cut = Arrays.copyOf(whole, size);
@@ -101,7 +101,7 @@ class CompressionTest {
     }
 
     @Test
-    void aCountThatTheUnpackedRecordsContradictIsRefused() {
+    void rejectsRecordCountThatDoesNotMatchDecompressedRecords() {
         byte[] lying = batch(Compression.GZIP, new byte[1_000]).toByteArray();
         BatchLayout.putInt(lying, BatchLayout.RECORD_COUNT, 2);
         BatchLayout.putInt(lying, BatchLayout.LAST_OFFSET_DELTA, 1);
@@ -119,7 +119,7 @@ class CompressionTest {
     private static Bytes batch(Compression compression, byte[] value) {
         RecordBatchBuilder builder = new RecordBatchBuilder(Samples.NO_BOUND);
         if (!builder.tryAppend(1, null, Bytes.wrap(value), List.of())) {
-            throw new AssertionError("no room");
+            throw new AssertionError("the record does not fit");
         }
         return builder.build(compression);
     }

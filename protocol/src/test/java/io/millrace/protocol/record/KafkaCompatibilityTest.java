@@ -31,7 +31,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 400)
-    void ourBatchesAreKafkasByteForByte(@ForAll("records") List<StoredRecord> records) {
+    void batchesAreByteForByteIdenticalToKafka(@ForAll("records") List<StoredRecord> records) {
         Bytes ours = Samples.batchOf(records);
 
         assertThat(ours).isEqualTo(KafkaOracle.encode(records));
@@ -39,7 +39,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 400)
-    void weReadWhatKafkaWrites(@ForAll("records") List<StoredRecord> records) {
+    void readsBatchesWrittenByKafka(@ForAll("records") List<StoredRecord> records) {
         Bytes theirs = KafkaOracle.encode(records);
 
         RecordBatch.at(theirs, 0).validateRecords();
@@ -47,7 +47,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 200)
-    void producersAreWrittenAndReadAsKafkaDoes(
+    void producerFieldsMatchKafka(
             @ForAll("records") List<StoredRecord> records,
             @ForAll @LongRange(min = 0) long id,
             @ForAll @ShortRange(min = 0) short epoch,
@@ -74,7 +74,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 200)
-    void theLeadersFieldsAreWhereKafkaHasThem(
+    void baseOffsetAndLeaderEpochMatchKafka(
             @ForAll("records") List<StoredRecord> records,
             @ForAll @LongRange(min = 0, max = Long.MAX_VALUE - 12) long baseOffset,
             @ForAll int leaderEpoch) {
@@ -95,7 +95,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 100)
-    void theHeaderIsReadAsKafkaReadsIt(@ForAll("records") List<StoredRecord> records) {
+    void headerFieldsMatchKafka(@ForAll("records") List<StoredRecord> records) {
         KafkaOracle.Encoding kafka = new KafkaOracle.Encoding();
         kafka.producerId = 5;
         kafka.producerEpoch = 6;
@@ -119,11 +119,11 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 100)
-    void withLogAppendTimeEveryRecordHasTheBrokersTime(
+    void logAppendTimeAppliesToEveryRecord(
             @ForAll("records") List<StoredRecord> records,
             @ForAll @LongRange(min = 0, max = 3_000_000_000_000L) long appendedMillis) {
         Bytes bytes = KafkaOracle.encode(records);
-        // As Kafka's broker does it: over the producer's batch, whose deltas stay.
+        // Like a Kafka broker, modify the producer's batch in place and keep its timestamp deltas.
         Bytes own = Bytes.wrap(bytes.toByteArray());
         MutableRecordBatch theirs = MemoryRecords.readableRecords(ByteBuffer.wrap(own.unsafeArray()))
                 .batches()
@@ -144,7 +144,7 @@ class KafkaCompatibilityTest {
     }
 
     @Test
-    void aTransactionMarkerIsAControlBatchOutsideOfTheProducersSequence() {
+    void transactionMarkerIsControlBatchWithoutSequence() {
         MemoryRecords marker = MemoryRecords.withEndTransactionMarker(
                 9, (short) 2, new EndTransactionMarker(ControlRecordType.COMMIT, 1));
 
@@ -157,7 +157,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 300)
-    void whatKafkaCompressesIsReadHere(
+    void readsBatchesCompressedByKafka(
             @ForAll("lists") List<StoredRecord> records, @ForAll org.apache.kafka.common.record.CompressionType type) {
         KafkaOracle.Encoding kafka = new KafkaOracle.Encoding();
         kafka.compression =
@@ -172,7 +172,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 300)
-    void whatIsCompressedHereIsReadByKafka(@ForAll("lists") List<StoredRecord> records, @ForAll Compression type) {
+    void kafkaReadsOurCompressedBatches(@ForAll("lists") List<StoredRecord> records, @ForAll Compression type) {
         List<StoredRecord> repetitive = new ArrayList<>();
         for (int i = 0; i < 20; i++) {
             repetitive.addAll(records);
@@ -193,7 +193,7 @@ class KafkaCompatibilityTest {
     }
 
     @Test
-    void manyAndLargeRecordsAreTheSameInBoth() {
+    void largeBatchMatchesKafka() {
         List<StoredRecord> records = new ArrayList<>();
         for (int i = 0; i < 20_000; i++) {
             records.add(new StoredRecord(
@@ -212,7 +212,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 100)
-    void severalBatchesInARowAreFoundAsKafkaFindsThem(@ForAll("batchesInARow") List<List<StoredRecord>> batches) {
+    void consecutiveBatchesMatchKafka(@ForAll("batchesInARow") List<List<StoredRecord>> batches) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         batches.forEach(records -> out.writeBytes(Samples.batchOf(records).toByteArray()));
         byte[] all = out.toByteArray();
@@ -238,7 +238,7 @@ class KafkaCompatibilityTest {
     }
 
     @Property(tries = 1000)
-    void variableLengthIntegersAreKafkas(@ForAll long value) {
+    void varintsMatchKafka(@ForAll long value) {
         ByteBuffer theirs = ByteBuffer.allocate(10);
         ByteUtils.writeVarlong(value, theirs);
         byte[] ours = new byte[10];

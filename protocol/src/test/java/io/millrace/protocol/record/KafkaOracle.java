@@ -16,7 +16,7 @@ import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.utils.ByteBufferOutputStream;
 import org.jspecify.annotations.Nullable;
 
-/** Apache Kafka's own encoder and decoder: what the format is, whatever we think it is. */
+/** A wrapper for Apache Kafka's own encoder and decoder, which are the reference for the format. */
 final class KafkaOracle {
     private KafkaOracle() {}
 
@@ -63,7 +63,7 @@ final class KafkaOracle {
         return batches;
     }
 
-    /** The records of the one batch that there must be, after Kafka's own check of it. */
+    /** Validates exactly one batch with Kafka's code and returns its records. */
     static List<StoredRecord> decode(Bytes bytes) {
         Iterator<MutableRecordBatch> batches =
                 MemoryRecords.readableRecords(bytes.asByteBuffer()).batches().iterator();

@@ -22,7 +22,7 @@ class RecordBatchBuilderTest {
     }
 
     @Property(tries = 300)
-    void theSizeIsKnownBeforeARecordIsAppended(@ForAll("records") List<StoredRecord> records) {
+    void sizeIsKnownBeforeAppend(@ForAll("records") List<StoredRecord> records) {
         RecordBatchBuilder builder = new RecordBatchBuilder(Samples.NO_BOUND);
         for (StoredRecord r : records) {
             long announced = builder.sizeWith(r.timestampMillis(), r.key(), r.value(), r.headers());
@@ -36,7 +36,7 @@ class RecordBatchBuilderTest {
     }
 
     @Property(tries = 300)
-    void aBatchNeverPassesItsBoundAndARefusedRecordLeavesNoTrace(
+    void batchNeverExceedsMaxSizeAndRejectedRecordLeavesItUnchanged(
             @ForAll("records") List<StoredRecord> records, @ForAll @IntRange(min = 61, max = 600) int sizeMax) {
         RecordBatchBuilder builder = new RecordBatchBuilder(sizeMax);
         List<StoredRecord> taken = new ArrayList<>();
@@ -57,7 +57,7 @@ class RecordBatchBuilderTest {
     }
 
     @Property(tries = 500)
-    void textIsWrittenAsTheJdkWritesIt(@ForAll String text) {
+    void utf8EncodingMatchesJdk(@ForAll String text) {
         boolean encodable = StandardCharsets.UTF_8.newEncoder().canEncode(text);
         assertThat(Utf8.canEncode(text)).isEqualTo(encodable);
         if (encodable) {
@@ -72,7 +72,7 @@ class RecordBatchBuilderTest {
     }
 
     @Test
-    void halfASurrogatePairIsNoHeaderKey() {
+    void rejectsHeaderKeyWithUnpairedSurrogate() {
         assertThatIllegalArgumentException().isThrownBy(() -> new Header("a\ud83d", null));
         assertThatIllegalArgumentException().isThrownBy(() -> new Header("\ude00a", null));
         assertThatIllegalArgumentException().isThrownBy(() -> new Header("\ud83d\ud83d\ude00", null));
@@ -80,7 +80,7 @@ class RecordBatchBuilderTest {
     }
 
     @Test
-    void whatTheCallerGotWrongIsSaid() {
+    void rejectsInvalidArgumentsAndCalls() {
         assertThatIllegalArgumentException().isThrownBy(() -> new RecordBatchBuilder(60));
         RecordBatchBuilder builder = new RecordBatchBuilder(1000);
         assertThatIllegalStateException().isThrownBy(builder::build);

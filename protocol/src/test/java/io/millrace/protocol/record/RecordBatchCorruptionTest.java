@@ -15,9 +15,9 @@ import net.jqwik.api.Property;
 import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 
-/** Bytes that lie are refused with the reason, and nothing else happens. */
+/** Checks that malformed batches are rejected with the correct reason and cause no other kind of failure. */
 class RecordBatchCorruptionTest {
-    /** One record of key "k" and value "v" and no header: 9 bytes, so that fields are where one can name them. */
+    /** Field positions in a batch with a single 9-byte record that has key "k", value "v" and no headers. */
     private static final int LENGTH_AT = BatchLayout.RECORDS;
 
     private static final int ATTRIBUTES_AT = LENGTH_AT + 1;
@@ -28,13 +28,13 @@ class RecordBatchCorruptionTest {
     private static final int HEADER_COUNT_AT = LENGTH_AT + 8;
 
     @Test
-    void everyFlippedBitIsFoundButInTheLeadersFields() {
+    void everyBitFlipIsDetectedExceptInLeaderAssignedFields() {
         byte[] batch = Samples.smallBatch().toByteArray();
         for (int bit = 0; bit < batch.length * 8; bit++) {
             byte[] damaged = batch.clone();
             damaged[bit / 8] ^= (byte) (1 << bit % 8);
             int at = bit / 8;
-            boolean sign = bit == 7; // Of the base offset, whose first byte has it.
+            boolean sign = bit == 7; // The sign bit of the base offset, in its first byte.
             boolean leaders = at < BatchLayout.BATCH_LENGTH
                     || (at >= BatchLayout.PARTITION_LEADER_EPOCH && at < BatchLayout.MAGIC);
             if (leaders && !sign) {
@@ -48,7 +48,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void aBatchCutAnywhereIsTruncated() {
+    void batchCutAtAnyPositionIsReportedAsTruncated() {
         Bytes batch = Samples.smallBatch();
         for (int size = 0; size < batch.size(); size++) {
             Bytes cut = batch.slice(0, size);
@@ -57,14 +57,14 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void aBatchWhoseLengthIsCutTooFailsItsChecksum() {
+    void truncatedBatchWithAdjustedLengthFailsChecksum() {
         Bytes batch = Samples.smallBatch();
         for (int size = RecordBatch.HEADER_SIZE; size < batch.size(); size++) {
             byte[] cut = batch.slice(0, size).toByteArray();
             BatchLayout.putInt(cut, BatchLayout.BATCH_LENGTH, size - BatchLayout.LENGTH_OVERHEAD);
             assertReason(
                     Reason.BAD_CRC, () -> RecordBatch.at(Bytes.wrap(cut), 0).validate());
-            // And if the checksum agrees with the cut, the records do not.
+            // With a recomputed checksum, record validation still fails.
             Samples.sealed(cut);
             assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(cut), 0).validateRecords())
                     .isInstanceOf(CorruptRecordBatchException.class);
@@ -72,11 +72,11 @@ class RecordBatchCorruptionTest {
     }
 
     @Property(tries = 20_000)
-    void damageThatTheChecksumVouchesForIsRefusedOrReadAsKafkaReadsIt(@ForAll long seed) {
+    void corruptionWithValidChecksumIsRejectedOrReadLikeKafka(@ForAll long seed) {
         Random random = new Random(seed);
         byte[] batch = Samples.smallBatch().toByteArray();
         for (int i = random.nextInt(3); i >= 0; i--) {
-            // Attributes and what follows; the fields before have tests of their own.
+            // Corrupt only the attributes and later bytes. The earlier fields have their own tests.
             int at = BatchLayout.ATTRIBUTES + random.nextInt(batch.length - BatchLayout.ATTRIBUTES);
             batch[at] = (byte) (random.nextBoolean() ? random.nextInt() : batch[at] ^ 1 << random.nextInt(8));
         }
@@ -92,9 +92,9 @@ class RecordBatchCorruptionTest {
     }
 
     @Property(tries = 20_000)
-    void garbageIsRefused(@ForAll @Size(max = 200) byte[] garbage, @ForAll boolean plausible) {
+    void rejectsRandomBytes(@ForAll @Size(max = 200) byte[] garbage, @ForAll boolean plausible) {
         if (plausible && garbage.length >= RecordBatch.HEADER_SIZE) {
-            // Past the framing and the checksum, or almost nothing of it would reach the records.
+            // Fix the framing and the checksum, or almost no input would reach record validation.
             garbage[BatchLayout.MAGIC] = BatchLayout.MAGIC_V2;
             BatchLayout.putInt(garbage, BatchLayout.BATCH_LENGTH, garbage.length - BatchLayout.LENGTH_OVERHEAD);
             int count = 1 + (garbage[BatchLayout.RECORD_COUNT] & 1);
@@ -114,12 +114,12 @@ class RecordBatchCorruptionTest {
             assertThat(e.position()).isBetween(0, garbage.length);
             return;
         }
-        // Only nothing, or a batch by rare luck that Kafka reads too.
+        // Only empty input is accepted, or in rare cases a batch that happens to be valid.
         assertThat(garbage.length == 0 || plausible).isTrue();
     }
 
     @Test
-    void eachLieOfTheHeaderHasItsReason() {
+    void eachInvalidHeaderFieldHasSpecificReason() {
         header(Reason.BAD_MAGIC, b -> b[BatchLayout.MAGIC] = 1);
         header(Reason.BAD_MAGIC, b -> b[BatchLayout.MAGIC] = -2);
         header(Reason.BAD_LENGTH, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, 48));
@@ -150,7 +150,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void eachLieOfARecordHasItsReason() {
+    void eachInvalidRecordFieldHasSpecificReason() {
         record(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(-1));
         record(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(5));
         record(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(7));
@@ -160,24 +160,25 @@ class RecordBatchCorruptionTest {
         record(Reason.BAD_VARINT, b -> Varint.write(b, LENGTH_AT, 1L << 32));
         record(Reason.BAD_VARINT, b -> Arrays.fill(b, LENGTH_AT, b.length, (byte) 0xff));
         record(Reason.BAD_ATTRIBUTES, b -> b[ATTRIBUTES_AT] = 1);
-        record(Reason.BAD_TIMESTAMP, b -> b[TIMESTAMP_DELTA_AT] = varint(-64)); // 100 - 64 is not the base.
+        // 100 - 64 does not match the base timestamp.
+        record(Reason.BAD_TIMESTAMP, b -> b[TIMESTAMP_DELTA_AT] = varint(-64));
         record(Reason.BAD_TIMESTAMP, b -> b[TIMESTAMP_DELTA_AT] = varint(1));
         record(Reason.BAD_LENGTH, b -> Arrays.fill(b, TIMESTAMP_DELTA_AT, b.length, (byte) 0xff));
         record(Reason.BAD_OFFSET, b -> b[OFFSET_DELTA_AT] = varint(1));
         record(Reason.BAD_OFFSET, b -> b[OFFSET_DELTA_AT] = varint(-1));
         record(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(-2));
         record(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(5));
-        record(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(4)); // Leaves no room for the value's length.
+        record(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(4)); // Leaves no space for the value length.
         record(Reason.BAD_LENGTH, b -> b[VALUE_LENGTH_AT] = varint(-2));
         record(Reason.BAD_LENGTH, b -> b[VALUE_LENGTH_AT] = varint(63));
         record(Reason.BAD_COUNT, b -> b[HEADER_COUNT_AT] = varint(-1));
         record(Reason.BAD_COUNT, b -> b[HEADER_COUNT_AT] = varint(1));
-        // A maximum that no record has.
+        // A maximum timestamp that no record has.
         record(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, 101));
     }
 
     @Test
-    void timestampsThatOverflowAreRefused() {
+    void rejectsOverflowingTimestamps() {
         Bytes batch = Samples.batchOf(List.of(
                 new StoredRecord(0, 5, null, null, List.of()),
                 new StoredRecord(1, Long.MAX_VALUE, null, null, List.of())));
@@ -193,7 +194,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void aTimestampDeltaOfMoreThan64BitsIsRefused() {
+    void rejectsTimestampDeltaOfMoreThan64Bits() {
         byte[] batch = Samples.batchOf(List.of(new StoredRecord(0, 5, Bytes.wrap(new byte[20]), null, List.of())))
                 .toByteArray();
         Arrays.fill(batch, TIMESTAMP_DELTA_AT, TIMESTAMP_DELTA_AT + 9, (byte) 0x80);
@@ -203,7 +204,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void aRecordCannotReachIntoTheNextOne() {
+    void recordCannotExtendIntoNextRecord() {
         StoredRecord plain = new StoredRecord(0, 100, Bytes.utf8("k"), Bytes.utf8("v"), List.of());
         Bytes two = Samples.batchOf(List.of(plain, plain));
 
@@ -218,13 +219,13 @@ class RecordBatchCorruptionTest {
                 .validateRecords());
 
         byte[] count = two.toByteArray();
-        count[HEADER_COUNT_AT] = (byte) 0x80; // Goes on in the next record's length.
+        count[HEADER_COUNT_AT] = (byte) 0x80; // The varint continues into the length of the next record.
         assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.sealed(count)), 0)
                 .validateRecords());
     }
 
     @Test
-    void bytesAfterTheLastRecordAreRefused() {
+    void rejectsBytesAfterLastRecord() {
         byte[] batch = plain();
         byte[] longer = Arrays.copyOf(batch, batch.length + 1);
         BatchLayout.putInt(longer, BatchLayout.BATCH_LENGTH, longer.length - BatchLayout.LENGTH_OVERHEAD);
@@ -234,7 +235,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void theWidestTimestampsAreReadAsKafkaReadsThem() {
+    void widestTimestampRangeIsReadLikeKafka() {
         Bytes batch = Samples.batchOf(List.of(
                 new StoredRecord(0, RecordBatch.NO_TIMESTAMP, null, null, List.of()),
                 new StoredRecord(1, Long.MAX_VALUE, null, null, List.of())));
@@ -244,7 +245,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void headersThatLieAreRefused() {
+    void rejectsInvalidRecordHeaderLengths() {
         Bytes oneHeader = Samples.batchOf(
                 List.of(new StoredRecord(0, 100, null, null, List.of(new Header("ab", Bytes.utf8("cd"))))));
         int keyLengthAt = BatchLayout.RECORDS + 7;
@@ -265,7 +266,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void aHeaderKeyThatIsNotUtf8IsReadAsKafkaReadsIt() {
+    void malformedUtf8InHeaderKeyIsReadLikeKafka() {
         byte[] batch = Samples.batchOf(List.of(new StoredRecord(0, 100, null, null, List.of(new Header("ab", null)))))
                 .toByteArray();
         batch[BatchLayout.RECORDS + 8] = (byte) 0xff;
@@ -278,7 +279,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void theErrorSaysWhatAndWhere() {
+    void errorReportsReasonAndPosition() {
         byte[] good = plain();
         byte[] bad = plain();
         bad[OFFSET_DELTA_AT] = varint(3);
@@ -296,7 +297,7 @@ class RecordBatchCorruptionTest {
     }
 
     @Test
-    void damageDeepInABatchIsNotInTheWayOfReadingItsHeader() {
+    void corruptRecordDoesNotPreventReadingBatchHeader() {
         byte[] batch = plain();
         batch[KEY_LENGTH_AT] = varint(50);
         RecordBatch damaged = RecordBatch.at(Bytes.wrap(Samples.sealed(batch)), 0);

@@ -20,7 +20,7 @@ class RecordBatchesTest {
     private static final int MARGIN = 5;
 
     @Test
-    void noBytesAreNoBatches() {
+    void emptyInputHasNoBatches() {
         Iterator<RecordBatch> none = RecordBatches.iterate(Bytes.EMPTY).iterator();
         assertThat(none.hasNext()).isFalse();
         assertThatThrownBy(none::next).isInstanceOf(NoSuchElementException.class);
@@ -28,7 +28,7 @@ class RecordBatchesTest {
     }
 
     @Test
-    void batchesAreReadInTheMiddleOfAnArray() {
+    void readsBatchesInMiddleOfArray() {
         Bytes batch = Samples.smallBatch();
         Bytes range = Bytes.wrap(threeWithMargins(), MARGIN, 3 * batch.size());
 
@@ -42,7 +42,7 @@ class RecordBatchesTest {
     }
 
     @Test
-    void assigningOffsetsChangesTheTwoFieldsAndNothingElse() {
+    void assignOffsetsChangesOnlyBaseOffsetAndLeaderEpoch() {
         byte[] before = threeWithMargins();
         byte[] after = before.clone();
         int size = Samples.smallBatch().size();
@@ -71,7 +71,7 @@ class RecordBatchesTest {
     }
 
     @Test
-    void offsetsThatCannotBeAssignedChangeNothing() {
+    void failedAssignOffsetsChangesNothing() {
         byte[] batches = threeWithMargins();
         byte[] before = batches.clone();
         int end = batches.length - MARGIN;
@@ -90,7 +90,7 @@ class RecordBatchesTest {
     }
 
     @Test
-    void theProducersOffsetIsOverwrittenWhateverItIs() {
+    void assignOffsetsOverwritesAnyProducerOffset() {
         byte[] batch = Samples.smallBatch().toByteArray();
         BatchLayout.putLong(batch, BatchLayout.BASE_OFFSET, Long.MIN_VALUE);
         RecordBatches.assignOffsets(batch, 0, batch.length, 0, 1);
@@ -98,7 +98,7 @@ class RecordBatchesTest {
     }
 
     @Test
-    void aCursorTellsWhatTheDecodedRecordsDo() {
+    void cursorMatchesDecodedRecords() {
         Bytes bytes = Samples.smallBatch();
         RecordBatch batch = RecordBatch.at(bytes, 0);
         RecordCursor cursor = batch.cursor();
@@ -118,7 +118,7 @@ class RecordBatchesTest {
     }
 
     @Test
-    void validatingAllocatesNothingPerRecord() {
+    void validationAllocatesNothingPerRecord() {
         RecordBatch few = batchOfRecords(10);
         RecordBatch many = batchOfRecords(10_000);
         for (int i = 0; i < 50; i++) {

@@ -8,13 +8,13 @@ import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Combinators;
 import net.jqwik.api.Tuple;
 
-/** Records for tests, and batches of them. */
+/** Sample records and batches for tests. */
 final class Samples {
     static final int NO_BOUND = Integer.MAX_VALUE - 8;
 
     private Samples() {}
 
-    /** One batch's records, at the offsets that they have there: 0, 1, 2 … */
+    /** Generates the records of one batch, with offsets 0, 1, 2 and so on. */
     static Arbitrary<List<StoredRecord>> recordLists(int countMax) {
         return records().list().ofMinSize(1).ofMaxSize(countMax).map(Samples::numbered);
     }
@@ -27,7 +27,7 @@ final class Samples {
         return numbered;
     }
 
-    /** Times in any order, so that deltas are negative too, near each other and as far apart as can be. */
+    /** Generates records with unordered timestamps, so that deltas can be negative, small or extremely large. */
     private static Arbitrary<StoredRecord> records() {
         Arbitrary<Long> timestamps = Arbitraries.frequencyOf(
                 Tuple.of(8, Arbitraries.longs().between(1_760_000_000_000L, 1_760_000_100_000L)),
@@ -50,7 +50,7 @@ final class Samples {
                 .injectNull(0.15);
     }
 
-    /** Of one to four bytes of UTF-8 a character, often none at all. */
+    /** Generates strings, often empty, whose characters take one to four bytes in UTF-8. */
     private static Arbitrary<String> text() {
         return Arbitraries.oneOf(
                         Arbitraries.integers().between('a', 'z'),
@@ -70,12 +70,12 @@ final class Samples {
     static void appendAll(RecordBatchBuilder builder, List<StoredRecord> records) {
         for (StoredRecord r : records) {
             if (!builder.tryAppend(r.timestampMillis(), r.key(), r.value(), r.headers())) {
-                throw new AssertionError("no room for " + r);
+                throw new AssertionError("record does not fit: " + r);
             }
         }
     }
 
-    /** A batch with everything in it that a batch can have: nulls, empties, headers, times that go back. */
+    /** Returns a batch that covers the edge cases: null and empty fields, headers, and decreasing timestamps. */
     static Bytes smallBatch() {
         RecordBatchBuilder builder = new RecordBatchBuilder(NO_BOUND).producer(77, (short) 3, 1000);
         appendAll(
@@ -92,14 +92,14 @@ final class Samples {
         return builder.build();
     }
 
-    /** The records as ours reads them. */
+    /** Decodes the records with our own decoder. */
     static List<StoredRecord> decode(Bytes batch) {
         List<StoredRecord> records = new ArrayList<>();
         RecordBatch.at(batch, 0).records().forEach(records::add);
         return records;
     }
 
-    /** Makes the checksum right for whatever the bytes now say, so that a test gets past it. */
+    /** Recomputes the checksum in place, so that a modified batch passes the checksum check. */
     static byte[] sealed(byte[] batch) {
         BatchLayout.putInt(batch, BatchLayout.CRC, BatchLayout.crcOf(batch, 0, batch.length));
         return batch;

@@ -27,7 +27,7 @@ class OrdersTest {
     private static final int CUSTOMERS = 4;
 
     @Test
-    void theOrdersOfEachCustomerArriveInOrder(EmbeddedCluster cluster) {
+    void ordersOfEachCustomerArriveInOrder(EmbeddedCluster cluster) {
         try (MillraceClient client = cluster.client()) {
             client.admin().createTopic(Orders.TOPIC, 3, Admin.REPLICATION_FACTOR_DEFAULT);
             Map<String, List<String>> published = new HashMap<>();

@@ -5,19 +5,20 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Shares out partitions. Those of the broker are in {@link Assignors}; others are found by {@link java.util.ServiceLoader}, on every broker
- * alike.
+ * A strategy that assigns partitions to the members of a group. The built-in ones are in {@link Assignors}. Custom ones
+ * are loaded with {@link java.util.ServiceLoader} and must be installed on every broker.
  *
- * <p>Implementations keep no state. The answer depends on the question alone, and to a question whose members have what they should have
- * already, it is just that: assignments are computed anew at any time, and must not change for no reason.
+ * <p>Implementations must be stateless and deterministic. They must also be stable: if the members already have a
+ * result as their current assignment, the same result must be returned. Assignments may be recomputed at any time, and
+ * must not change without a reason.
  */
 public interface Assignor {
-    /** By which members ask for it. */
+    /** Returns the name by which members select this assignor. */
     String name();
 
     /**
-     * For each member, by its id, what it should have. Each partition that somebody reads goes to exactly one member, who must read its
-     * topic. An answer that is not so is not used.
+     * Returns the target assignment by member id. Each subscribed partition must go to exactly one member, which must
+     * subscribe to its topic. Any other result is discarded.
      */
     Map<String, Set<PartitionKey>> assign(Sharing sharing);
 }

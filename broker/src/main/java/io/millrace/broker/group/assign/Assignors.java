@@ -16,7 +16,7 @@ import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The assignors that a broker has, by name. */
+/** The assignors of a broker, by name. */
 public final class Assignors {
     private static final Logger LOG = LoggerFactory.getLogger(Assignors.class);
 
@@ -37,7 +37,7 @@ public final class Assignors {
         added.forEach(assignor -> byName.putIfAbsent(assignor.name(), assignor));
     }
 
-    /** Ours alone. */
+    /** Returns a registry with only the built-in assignors. */
     public static Assignors builtIn() {
         return new Assignors(List.of());
     }
@@ -46,7 +46,9 @@ public final class Assignors {
         return new Assignors(added);
     }
 
-    /** And those that are on the class path. None takes the name of one of ours. */
+    /**
+     * Returns a registry with the built-in assignors and those on the class path. Built-in names cannot be overridden.
+     */
     public static Assignors found() {
         return new Assignors(ServiceLoader.load(Assignor.class));
     }
@@ -55,7 +57,10 @@ public final class Assignors {
         return Collections.unmodifiableSet(byName.keySet());
     }
 
-    /** What each member should have. One that is not there, fails, or answers what cannot be, is replaced by the sticky one. */
+    /**
+     * Returns the target assignment by member id. Falls back to the sticky assignor if the named one is missing, fails,
+     * or returns an invalid result.
+     */
     public Map<String, SortedSet<PartitionKey>> assign(String name, Sharing sharing) {
         return Optional.ofNullable(byName.get(name))
                 .flatMap(assignor -> tried(assignor, sharing))
@@ -70,10 +75,10 @@ public final class Assignors {
                 return Optional.of(complete(shares, sharing));
             }
             LOG.error(
-                    "Assignor {} gives some partition to nobody, to two, or to one that does not read it",
+                    "Assignor {} left a partition unassigned, assigned it twice, or assigned it to a non-subscriber",
                     assignor.name());
         } catch (RuntimeException | LinkageError | StackOverflowError e) {
-            // Such errors would end this broker, and then the group's next coordinator.
+            // Uncaught, such errors would crash this broker, and then each of the group's next coordinators.
             LOG.error("Assignor {} failed", assignor.name(), e);
         }
         return Optional.empty();

@@ -8,8 +8,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Each topic by itself, in runs of neighbours: partition n of topics with as many partitions goes to one member, so that it can
- * join what belongs together. The first members get one more where a topic cannot be divided evenly.
+ * An assignor that splits each topic into contiguous ranges. Topics with the same partition count are co-partitioned:
+ * partition n of each goes to the same member, which can then join them. If a topic does not divide evenly, the first
+ * members get one more partition.
  */
 final class RangeAssignor implements Assignor {
     @Override

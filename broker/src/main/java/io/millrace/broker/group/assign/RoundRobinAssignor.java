@@ -5,7 +5,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** All partitions of all topics in turn, one to each member, passing over those that do not read the topic. */
+/**
+ * An assignor that deals out the partitions of all topics to the members in turn, and skips members that do not
+ * subscribe to the topic.
+ */
 final class RoundRobinAssignor implements Assignor {
     @Override
     public String name() {

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 
-/** Who gets what, while it is being worked out. */
+/** A mutable assignment that an assignor builds up. */
 final class Shares {
     private final Map<String, SortedSet<PartitionKey>> byMember = new LinkedHashMap<>();
     private final Map<PartitionKey, Sharing.Member> owners = new HashMap<>();

@@ -12,19 +12,19 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * What is to be shared out, and among whom.
+ * The input of an assignor.
  *
- * @param members in an order that does not change when a static member is started anew
- * @param partitions of all topics that any member reads, with the racks of the brokers that hold them
+ * @param members the members, in an order that is stable across restarts of static members
+ * @param partitions the partitions of all subscribed topics, each with the racks of its replicas
  */
 public record Sharing(List<Member> members, SortedMap<PartitionKey, Set<String>> partitions) {
     /**
-     * One of those who share.
+     * A member of the group.
      *
-     * @param name instance id, or member id for members without one
-     * @param rack empty: anywhere
-     * @param topicIds that it reads
-     * @param current what it should have had so far; some of it may be gone
+     * @param name the instance id, or the member id if there is none
+     * @param rack the member's rack, or empty if it has none
+     * @param topicIds the subscribed topics
+     * @param current the previous target assignment, which may include partitions that no longer exist
      */
     public record Member(String id, String name, String rack, Set<Long> topicIds, Set<PartitionKey> current) {
         public Member {
@@ -47,7 +47,7 @@ public record Sharing(List<Member> members, SortedMap<PartitionKey, Set<String>>
         partitions = Collections.unmodifiableSortedMap(new TreeMap<>(partitions));
     }
 
-    /** Who reads each topic, by its id, in order. */
+    /** Returns the subscribers of each topic, by topic id, in member order. */
     public Map<Long, List<Member>> readers() {
         Map<Long, List<Member>> readers = new HashMap<>();
         for (Member member : members) {
@@ -57,7 +57,7 @@ public record Sharing(List<Member> members, SortedMap<PartitionKey, Set<String>>
         return readers;
     }
 
-    /** Whether one of the partition's replicas is in the member's rack. */
+    /** Returns whether one of the partition's replicas is in the member's rack. */
     public boolean isNear(PartitionKey partition, Member member) {
         return !member.rack().isEmpty()
                 && partitions.getOrDefault(partition, Set.of()).contains(member.rack());

@@ -14,11 +14,15 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * As even as possible, and with as few partitions moved as that takes: members keep what they have; what nobody has goes to those
- * with the least; then those with the most give to those with the least, until no such step would make it more even. If all
- * members read the same topics, nobody has more than one partition more than another, and no assignment as even moves fewer.
+ * An assignor that balances as evenly as possible while moving as few partitions as possible. Members first keep their
+ * current partitions. Unassigned partitions then go to the least loaded members. Finally, partitions move from the most
+ * loaded to the least loaded members until no single move improves the balance.
  *
- * <p>With {@code near}, racks count next after evenness: a partition moves once more if it gets near by that, and none gets far.
+ * <p>If all members subscribe to the same topics, their partition counts differ by at most one, and no equally balanced
+ * assignment moves fewer partitions.
+ *
+ * <p>With {@code rackAware}, rack locality is the second priority after balance. A partition makes an extra move if it
+ * becomes rack-local by that and no other partition loses its locality.
  */
 final class StickyAssignor implements Assignor {
     private final String name;
@@ -39,8 +43,8 @@ final class StickyAssignor implements Assignor {
         Work work = new Work(sharing);
         work.keep();
         work.handOut();
-        // Ends: each step makes the sum of the squares of what members have smaller, or leaves it and brings one more
-        // near.
+        // This terminates: each step reduces the sum of the squared partition counts, or keeps it and makes one more
+        // partition rack-local.
         do {
             work.evenOut();
         } while (near && work.bringNear());
@@ -48,9 +52,9 @@ final class StickyAssignor implements Assignor {
     }
 
     /**
-     * Partitions of one kind can stand in for each other, so only the first of each is looked at.
+     * A class of interchangeable partitions. Only the first partition of each class needs to be considered.
      *
-     * @param audience which set of members reads the topic
+     * @param subscriberSet identifies the set of members that subscribe to the topic
      */
     private record Kind(int audience, Set<String> racks, boolean fresh) {}
 
@@ -64,12 +68,12 @@ final class StickyAssignor implements Assignor {
     private final class Work {
         final Sharing sharing;
         final Map<Long, List<Sharing.Member>> readers;
-        /** By topic; the same for topics that the same members read. */
+        /** The subscriber set id by topic. Topics with the same subscribers share an id. */
         final Map<Long, Integer> audiences = new HashMap<>();
 
         final Shares shares;
         final Map<String, Map<Kind, NavigableSet<PartitionKey>>> kinds = new HashMap<>();
-        /** Handed out just now: to move one of these once more costs nothing. */
+        /** The partitions that were first assigned in this run. Moving them again costs nothing. */
         final Set<PartitionKey> fresh = new HashSet<>();
 
         Work(Sharing sharing) {
@@ -95,7 +99,7 @@ final class StickyAssignor implements Assignor {
             }
         }
 
-        /** First what fewest can take. */
+        /** Assigns the unassigned partitions, starting with those that have the fewest subscribers. */
         void handOut() {
             List<PartitionKey> free = new ArrayList<>();
             for (PartitionKey partition : sharing.partitions().keySet()) {
@@ -129,7 +133,7 @@ final class StickyAssignor implements Assignor {
             return kinds.computeIfAbsent(member.id(), id -> new HashMap<>());
         }
 
-        /** In no particular order. */
+        /** Returns one partition of each class, in no particular order. */
         private Stream<PartitionKey> firstOfEachKind(Sharing.Member member) {
             return kindsOf(member).values().stream().map(NavigableSet::first);
         }
@@ -164,7 +168,7 @@ final class StickyAssignor implements Assignor {
                             fresh.contains(partition)));
         }
 
-        /** Whether there was something to do. */
+        /** Improves rack locality, and returns whether anything changed. */
         boolean bringNear() {
             boolean changed = false;
             for (PartitionKey partition : sharing.partitions().keySet()) {

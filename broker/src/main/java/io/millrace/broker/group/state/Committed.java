@@ -1,9 +1,9 @@
 package io.millrace.broker.group.state;
 
 /**
- * How far a group has read a partition.
+ * A group's committed position in a partition.
  *
- * @param offset of the next record to read
- * @param metadata whatever the client wants to have back with it
+ * @param offset the offset of the next record to read
+ * @param metadata an opaque string that the client stores with the offset
  */
 public record Committed(long offset, String metadata) {}

@@ -3,21 +3,21 @@ package io.millrace.broker.group.state;
 import io.millrace.broker.routing.PartitionKey;
 
 /**
- * What the log of a coordinator says. Of facts about one thing the last holds, and nothing else: so a log whose beginning is gone
- * says the same, if every fact that still held then is told again after the cut.
+ * A record in a coordinator's log. Only the latest record for each group, member or offset counts. The log's prefix can
+ * therefore be truncated once all records that are still current have been written again.
  */
 public sealed interface Fact {
     String group();
 
     /**
-     * Of the group itself.
+     * The state of the group itself.
      *
-     * @param epoch counts the changes of its members and of what they own
-     * @param emptyMillis for how long, at least, it has had no members
+     * @param epoch incremented whenever the members or their assignments change
+     * @param emptyMillis a lower bound on how long the group has had no members
      */
     record GroupIs(String group, long epoch, long emptyMillis) implements Fact {}
 
-    /** With everything that belongs to it. */
+    /** A tombstone for a group, including its members and offsets. */
     record GroupGone(String group) implements Fact {}
 
     record MemberIs(String group, String memberId, Member member) implements Fact {}

@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** One group, as the facts say. */
+/** The state of one consumer group, built from its coordinator records. */
 public final class Group {
     private final String name;
     private long epoch;
@@ -23,7 +23,7 @@ public final class Group {
         this.name = name;
     }
 
-    /** The only way in which it changes. */
+    /** Applies a record. This is the only method that changes the group. */
     void apply(Fact fact) {
         if (fact instanceof Fact.GroupIs is) {
             epoch = is.epoch();
@@ -37,11 +37,11 @@ public final class Group {
         } else if (fact instanceof Fact.OffsetGone gone) {
             offsets.remove(gone.partition());
         } else {
-            throw new IllegalStateException("no rule for " + fact);
+            throw new IllegalStateException("unexpected record: " + fact);
         }
     }
 
-    /** All that holds: applied to nothing, they make this group. */
+    /** Returns the records that recreate this group from scratch. */
     List<Fact> facts() {
         List<Fact> facts = new ArrayList<>();
         facts.add(new Fact.GroupIs(name, epoch, emptyMillis));
@@ -74,7 +74,7 @@ public final class Group {
         return Optional.ofNullable(members.get(id));
     }
 
-    /** Who has each partition, or has not let go of it yet. */
+    /** Returns the member that owns each partition, or has not finished revoking it. */
     public Map<PartitionKey, String> holders() {
         Map<PartitionKey, String> holders = new HashMap<>();
         members.forEach((id, member) -> {

@@ -6,49 +6,55 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What is asked of a coordinator. Names and sizes have been checked.
+ * A request to a coordinator. Names and sizes are already validated.
  *
- * <p>Brokers of two versions send each other these: a component may be added with a meaning for its absence, and is never renamed.
+ * <p>Brokers of different versions exchange these. A component may be added if its absence has a defined meaning, and
+ * must never be renamed.
  */
 public sealed interface GroupCommand {
     /**
-     * Joins (epoch 0), or says that the member lives and what it owns. Answers: {@link GroupReply.Assigned}, or refused.
+     * Joins the group (epoch 0), or renews the session and reports the owned partitions. Returns
+     * {@link GroupReply.Assigned} or an error.
      *
-     * @param membership must be there when joining; otherwise a change
-     * @param owned all that the member acts on
+     * @param membership required when joining; afterwards present only to change it
+     * @param owned all partitions that the member is processing
      */
     record Heartbeat(
             String group, String memberId, long epoch, Optional<Membership> membership, Set<PartitionKey> owned)
             implements GroupCommand {}
 
-    /** Answers: {@link GroupReply.Done}. */
+    /** Leaves the group. Returns {@link GroupReply.Done}. */
     record Leave(String group, String memberId, boolean keepPlace) implements GroupCommand {}
 
     /**
-     * Answers: {@link GroupReply.OffsetsCommitted}, or refused.
+     * Commits offsets. Returns {@link GroupReply.OffsetsCommitted} or an error.
      *
-     * @param memberId empty: of nobody, in a group without members
-     * @param allowBack whether lower offsets than those committed hold
+     * @param memberId empty for a standalone commit, which requires a group without members
+     * @param allowBack whether offsets may be lower than the committed ones
      */
     record Commit(String group, String memberId, long epoch, List<PartitionOffset> offsets, boolean allowBack)
             implements GroupCommand {}
 
-    /** @param topic its name, for answers */
+    /**
+     * An offset to commit.
+     *
+     * @param topic the topic name, for error responses
+     */
     record PartitionOffset(PartitionKey partition, String topic, Committed committed) {}
 
     /**
-     * Answers: {@link GroupReply.Offsets}, or refused.
+     * Fetches the committed offsets. Returns {@link GroupReply.Offsets} or an error.
      *
-     * @param memberId empty: of nobody
+     * @param memberId empty if the caller is not a member
      */
     record FetchOffsets(String group, String memberId, long epoch) implements GroupCommand {}
 
-    /** Answers: {@link GroupReply.Listed}. */
+    /** Lists the coordinator's groups. Returns {@link GroupReply.Listed}. */
     record ListGroups() implements GroupCommand {}
 
-    /** Answers: {@link GroupReply.Described}, or refused. */
+    /** Describes a group. Returns {@link GroupReply.Described} or an error. */
     record Describe(String group) implements GroupCommand {}
 
-    /** Answers: {@link GroupReply.Done}, or refused. */
+    /** Deletes an empty group. Returns {@link GroupReply.Done} or an error. */
     record Delete(String group) implements GroupCommand {}
 }

@@ -15,28 +15,36 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Decides for the groups of one coordinator: a command and the time in, facts and an answer out. The facts are applied here at once;
- * they hold for others, and the answer may be given, when they are committed. Whoever cannot commit them starts anew from the log.
+ * The state machine for the groups of one coordinator. It takes a command and the current time, and returns coordinator
+ * records and a reply. The records are applied locally at once, but the reply may be sent only after they are
+ * committed. If the commit fails, the caller must rebuild the state machine from the log.
  *
- * <p>Time is monotonic milliseconds of the coordinator, and no clock on a wall plays any part: nothing here believes one.
+ * <p>All times are milliseconds on the coordinator's monotonic clock. Wall clocks are never used.
  *
- * <p><b>Why no two members ever act on one partition.</b> A partition is granted only when nobody owns it or has yet to let go of
- * it, each time in a higher epoch of the group. Its owner has let go when a heartbeat says so that it sent knowing of the grant
- * (a heartbeat of an earlier epoch says nothing about it, and may be late), or when it has, by its own clock, stopped for want of
- * answers, since its clock began before ours. See {@code groups.proto} for the members' side.
+ * <p><b>Why two members never process the same partition.</b> A partition is granted only when no member owns it or is
+ * still revoking it, and each grant has a higher group epoch. A partition counts as revoked in two cases:
+ *
+ * <ul>
+ *   <li>The owner's heartbeat omits it, and the heartbeat's epoch shows that the owner knew of the grant. A heartbeat
+ *       with an earlier epoch may be delayed, and proves nothing.
+ *   <li>The owner's timeout has expired. The member has then stopped by itself, because its timer started before the
+ *       coordinator's.
+ * </ul>
+ *
+ * <p>See {@code groups.proto} for the member's side of the protocol.
  */
 public final class GroupMachine {
-    /** So often, at most, it is noted how long groups have been empty. */
+    /** The maximum interval between records of how long groups have been empty. */
     private static final long EMPTY_NOTED_EVERY_MILLIS = 3_600_000;
 
     /**
-     * How a coordinator behaves.
+     * The limits of a coordinator.
      *
-     * @param groupsMax of one coordinator
-     * @param membersMax of one group
-     * @param offsetsRetentionMillis for which a group without members is remembered
-     * @param deposedMillisMax for which a coordinator that has been deposed without knowing may tell members that all is well; its successor gives
-     *     them so much more time
+     * @param groupsMax the maximum number of groups per coordinator
+     * @param membersMax the maximum number of members per group
+     * @param offsetsRetentionMillis how long a group without members is kept
+     * @param deposedMillisMax how long a deposed coordinator may keep acknowledging heartbeats before it notices; its
+     *     successor extends all sessions by this time
      */
     public record Limits(int groupsMax, int membersMax, long offsetsRetentionMillis, long deposedMillisMax) {
         private long emptyNotedEveryMillis() {
@@ -44,7 +52,11 @@ public final class GroupMachine {
         }
     }
 
-    /** @param facts to be committed before anybody hears the reply */
+    /**
+     * The result of a command.
+     *
+     * @param records must be committed before the reply is sent
+     */
     public record Decision(List<Fact> facts, GroupReply reply) {}
 
     private final GroupTable table;
@@ -52,13 +64,13 @@ public final class GroupMachine {
     private final Limits limits;
     private final Targets targets;
     private final Sessions sessions = new Sessions();
-    /** Since when, by this coordinator's clock, groups have had no members beyond what their facts say. */
+    /** For each empty group, the local time since which its emptiness has not been recorded in the log. */
     private final Map<String, Long> emptySince = new HashMap<>();
 
     private Topics topics = Topics.NONE;
     private long emptyNotedMillis;
 
-    /** Takes over groups from another coordinator, or from none. */
+    /** Creates a state machine that takes over the groups in the table, if there are any. */
     public GroupMachine(GroupTable table, Assignors assignors, Limits limits, long nowMillis) {
         this.table = table;
         this.assignors = assignors;
@@ -85,7 +97,7 @@ public final class GroupMachine {
         return table;
     }
 
-    /** When {@link #expire} has something to do, if nothing else happens before. */
+    /** Returns the next time at which {@link #expire} has work to do, unless another event comes first. */
     public OptionalLong nextMillis() {
         OptionalLong next = sessions.nextMillis();
         if (emptySince.isEmpty()) {
@@ -122,10 +134,10 @@ public final class GroupMachine {
         } else if (command instanceof GroupCommand.Delete delete) {
             return delete(delete, step);
         }
-        throw new IllegalStateException("no rule for " + command);
+        throw new IllegalStateException("unexpected command: " + command);
     }
 
-    // ------------------------------------------------------------------------------------------------------- members
+    // Members.
 
     private GroupReply heartbeat(GroupCommand.Heartbeat heartbeat, Step step) {
         Sessions.Key key = new Sessions.Key(heartbeat.group(), heartbeat.memberId());
@@ -170,16 +182,18 @@ public final class GroupMachine {
         return assigned(key.group(), key.memberId());
     }
 
-    /** Its epoch is another coordinator's: it is well, and so will be its next request. Or it is made up, and then its session runs out. */
+    /**
+     * Returns the error for a member epoch that is ahead of this coordinator. Either the epoch comes from a newer
+     * coordinator, and a retry will succeed, or it is invalid, and the session will expire.
+     */
     private static Failure isAhead(String memberId, long epoch, Member known) {
         return new Failure.CoordinatorUnavailable(
-                "member '" + memberId + "' is in epoch " + known.epoch() + " here, not yet in " + epoch
-                        + ": either this coordinator is being replaced, or that epoch is wrong and the member must join again with epoch 0");
+                "member '" + memberId + "' sent epoch " + epoch + ", but this coordinator has epoch " + known.epoch() + "; either the coordinator is being replaced, or the epoch is invalid" + " and the member must rejoin with epoch 0");
     }
 
     private GroupReply join(GroupCommand.Heartbeat heartbeat, Step step) {
         if (heartbeat.membership().isEmpty()) {
-            return refused(new Failure.InvalidRequest("membership", "must be there when joining"));
+            return refused(new Failure.InvalidRequest("subscription", "is required when joining"));
         }
         Membership membership = heartbeat.membership().get();
         Optional<Failure> problem = problemWith(membership, membership);
@@ -203,7 +217,7 @@ public final class GroupMachine {
         long epoch = step.newEpoch(name);
         Member member = Member.joining(membership, epoch);
         if (namesake.isPresent()) {
-            // Nobody else is disturbed: the targets stay as they are.
+            // Keep the targets unchanged, so that the other members are not affected.
             member = member.withTarget(namesake.get().getValue().target());
             remove(name, namesake.get().getKey(), step);
         }
@@ -211,8 +225,7 @@ public final class GroupMachine {
         emptySince.remove(name);
         Sessions.Key key = new Sessions.Key(name, heartbeat.memberId());
         sessions.heard(key, step.nowMillis + membership.sessionTimeoutMillis());
-        // This may be a repetition that comes after its member has expired: then that one, with its earlier epoch, is
-        // fenced.
+        // This may be a delayed duplicate of a join whose member has expired. This fences that member's earlier epoch.
         sessions.seen(key, epoch);
         Group group = table.group(name).orElseThrow();
         if (namesake.isEmpty() || !namesake.get().getValue().membership().equals(membership)) {
@@ -238,16 +251,19 @@ public final class GroupMachine {
 
     private Optional<Failure> problemWith(Membership membership, Membership before) {
         if (!membership.instanceId().equals(before.instanceId())) {
-            return Optional.of(new Failure.InvalidRequest("instance_id", "cannot be changed during a membership"));
+            return Optional.of(new Failure.InvalidRequest("instance_id", "cannot be changed after joining"));
         } else if (!membership.assignor().isEmpty() && !assignors.names().contains(membership.assignor())) {
             return Optional.of(new Failure.InvalidRequest(
-                    "assignor", "'" + membership.assignor() + "' is none of " + assignors.names()));
+                    "assignor", "'" + membership.assignor() + "' is not one of " + assignors.names()));
         }
         return Patterns.problemWith(membership.pattern())
                 .map(problem -> new Failure.InvalidRequest("pattern", problem));
     }
 
-    /** Whether the member has let go of something. A heartbeat says that of what was granted in its epoch or before. */
+    /**
+     * Completes the revocations that a heartbeat confirms, and returns whether there were any. A heartbeat confirms
+     * only partitions that were granted in its epoch or earlier.
+     */
     private boolean release(Sessions.Key key, GroupCommand.Heartbeat heartbeat, Step step) {
         Member member = table.group(key.group())
                 .flatMap(group -> group.member(key.memberId()))
@@ -299,7 +315,7 @@ public final class GroupMachine {
         }
     }
 
-    /** Where a member stands, for one that has waited for news. */
+    /** Returns a member's current assignment, for example for a delayed heartbeat. */
     public GroupReply assigned(String group, String memberId) {
         return table.group(group)
                 .flatMap(known -> known.member(memberId))
@@ -316,9 +332,9 @@ public final class GroupMachine {
                 .orElseGet(() -> refused(new Failure.UnknownMember(group, memberId)));
     }
 
-    // ---------------------------------------------------------------------------------------------------- assignment
+    // Assignment.
 
-    /** What everybody is to have in the end. Where that is known already, nothing changes. */
+    /** Recomputes the target assignment, and emits records only for the members whose target changed. */
     private void retarget(Group group, Step step) {
         targets.of(group, topics).forEach((id, target) -> {
             Member member = group.member(id).orElseThrow();
@@ -328,7 +344,10 @@ public final class GroupMachine {
         });
     }
 
-    /** Takes from members what is not to be theirs, and gives what is, as far as nobody else has it. */
+    /**
+     * Revokes the partitions that are not in a member's target, and grants those that are, if no other member holds
+     * them.
+     */
     private void reconcile(Group group, Step step) {
         Map<PartitionKey, String> holders = group.holders();
         for (String id : List.copyOf(group.members().keySet())) {
@@ -363,7 +382,7 @@ public final class GroupMachine {
         }
     }
 
-    // -------------------------------------------------------------------------------------------------------- offsets
+    // Offsets.
 
     private GroupReply commit(GroupCommand.Commit commit, Step step) {
         Optional<Group> group = table.group(commit.group());
@@ -406,7 +425,7 @@ public final class GroupMachine {
         return new GroupReply.OffsetsCommitted(outcomes);
     }
 
-    /** The offset that is committed then. */
+    /** Commits one offset, and returns the offset that is committed afterwards. */
     private long commit(GroupCommand.Commit commit, GroupCommand.PartitionOffset offset, Step step) {
         String name = commit.group();
         Optional<Committed> before = table.group(name)
@@ -425,7 +444,7 @@ public final class GroupMachine {
         return offset.committed().offset();
     }
 
-    /** A group without members that somebody uses all the same begins anew to be empty. */
+    /** Restarts the retention period of an empty group that is still in use. */
     private void inUse(String name, Step step) {
         Optional<Group> group = table.group(name);
         if (group.isEmpty() || group.get().emptyMillis() > 0) {
@@ -460,7 +479,7 @@ public final class GroupMachine {
                 .toList();
     }
 
-    // ----------------------------------------------------------------------------------------- looking after them
+    // Administration and expiry.
 
     private GroupReply described(Group group) {
         Set<PartitionKey> named = new TreeSet<>(group.holders().keySet());
@@ -493,7 +512,7 @@ public final class GroupMachine {
         emptySince.remove(group);
     }
 
-    /** There are other topics, or partitions, or racks than before. */
+    /** Handles a change of topics, partitions or racks. */
     public Decision topicsChanged(Topics now, long nowMillis) {
         Step step = new Step(table, nowMillis);
         topics = now;
@@ -511,7 +530,7 @@ public final class GroupMachine {
         return step.decided(new GroupReply.Done());
     }
 
-    /** Does what the time has come for: see {@link #nextMillis}. */
+    /** Expires sessions, revocations and empty groups. See {@link #nextMillis}. */
     public Decision expire(long nowMillis) {
         Step step = new Step(table, nowMillis);
         for (Optional<Sessions.Key> due = sessions.due(nowMillis); due.isPresent(); due = sessions.due(nowMillis)) {
@@ -531,7 +550,10 @@ public final class GroupMachine {
         return step.decided(new GroupReply.Done());
     }
 
-    /** How long each group has been empty counts the time only that coordinators have seen it so. */
+    /**
+     * Records how long each group has been empty, and deletes the expired ones. Only time during which a coordinator
+     * was running counts.
+     */
     private void noteEmpty(Step step) {
         emptyNotedMillis = step.nowMillis;
         for (Map.Entry<String, Long> since : List.copyOf(emptySince.entrySet())) {

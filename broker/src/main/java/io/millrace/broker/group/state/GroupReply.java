@@ -6,17 +6,17 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 
-/** How a coordinator answers a {@link GroupCommand}; the rule for changes is the same. */
+/** A coordinator's response to a {@link GroupCommand}. The same compatibility rules apply. */
 public sealed interface GroupReply {
     record Refused(Failure failure) implements GroupReply {}
 
     record Done() implements GroupReply {}
 
     /**
-     * Where a member stands.
+     * A member's current assignment.
      *
-     * @param assignment all that it may act on
-     * @param names of the topics, by id
+     * @param assignment all partitions that the member may process
+     * @param names the topic names, by id
      */
     record Assigned(
             long memberEpoch,
@@ -25,23 +25,27 @@ public sealed interface GroupReply {
             long sessionTimeoutMillis,
             long rebalanceTimeoutMillis)
             implements GroupReply {
-        /** At which members are to be heard of. */
+        /** Returns the interval at which the member should send heartbeats. */
         public long heartbeatIntervalMillis() {
             return sessionTimeoutMillis / 3;
         }
     }
 
-    /** One for each partition of the command, in order. */
+    /** The outcome for each partition of the command, in order. */
     record OffsetsCommitted(List<CommitOutcome> outcomes) implements GroupReply {}
 
     /**
-     * One of the two is there.
+     * The outcome for one partition. Exactly one component is present.
      *
-     * @param offset that is committed now
+     * @param offset the offset that is now committed
      */
     record CommitOutcome(Optional<Long> offset, Optional<Failure> refusal) {}
 
-    /** @param names of the topics, by id */
+    /**
+     * The committed offsets of a group.
+     *
+     * @param names the topic names, by id
+     */
     record Offsets(List<OffsetOf> offsets, SortedMap<Long, String> names) implements GroupReply {}
 
     record OffsetOf(PartitionKey partition, Committed committed) {}
@@ -57,10 +61,10 @@ public sealed interface GroupReply {
     }
 
     /**
-     * The whole group.
+     * The complete state of a group.
      *
-     * @param assignor the one in use
-     * @param names of the topics, by id
+     * @param assignor the assignor in use
+     * @param names the topic names, by id
      */
     record Described(
             String group,

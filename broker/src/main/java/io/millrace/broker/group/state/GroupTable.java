@@ -7,11 +7,14 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** The groups of one coordinator: what its log comes to. */
+/** The groups of one coordinator, which are the result of applying its log. */
 public final class GroupTable {
     private final SortedMap<String, Group> groups = new TreeMap<>();
 
-    /** Takes any fact at any time, since the log may begin in the middle of a group's life. */
+    /**
+     * Applies a record. Accepts records in any state, because a truncated log may start in the middle of a group's
+     * history.
+     */
     public void apply(Fact fact) {
         if (fact instanceof Fact.GroupGone gone) {
             groups.remove(gone.group());
@@ -22,7 +25,7 @@ public final class GroupTable {
         }
     }
 
-    /** All that holds: applied to an empty table, they make this one. */
+    /** Returns the records that recreate this table from an empty one. */
     public List<Fact> facts() {
         List<Fact> facts = new ArrayList<>();
         groups.values().forEach(group -> facts.addAll(group.facts()));

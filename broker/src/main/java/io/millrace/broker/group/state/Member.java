@@ -10,19 +10,20 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * A member as the coordinator has it.
+ * The coordinator's state of one member.
  *
  * <pre>
- *            granted, when nobody else has it            not in the target any more
- *   target ───────────────────────────────────▶ owned ─────────────────────────────▶ revoking ──▶ free
- *                                                                     the member does not list it any more, or its time is over
+ *          granted when no other             removed from                omitted from a heartbeat,
+ *          member holds it                   the target                  or timed out
+ *  target ───────────────────────▶ owned ───────────────▶ revoking ───────────────────────────▶ free
  * </pre>
  *
- * @param epoch of the group when {@code owned} was changed last
- * @param target what it is to have in the end
- * @param owned what it may act on, and since which epoch
- * @param revoking what it has to let go of, and had since which epoch; until then nobody else gets it
- * @param away it has left and will be back: it keeps its target, and owns nothing
+ * @param epoch the group epoch at the last change of {@code owned}
+ * @param target the member's target assignment
+ * @param owned the partitions that the member may process, each with the epoch of its grant
+ * @param revoking the partitions that the member must release before another member gets them, each with the epoch of
+ *     its grant
+ * @param away whether this static member has left temporarily; it keeps its target and owns nothing
  */
 public record Member(
         Membership membership,
@@ -31,7 +32,11 @@ public record Member(
         List<Held> owned,
         List<Held> revoking,
         boolean away) {
-    /** @param since the epoch in which the member got it */
+    /**
+     * A partition that a member holds.
+     *
+     * @param since the epoch in which it was granted
+     */
     public record Held(PartitionKey partition, long since) {}
 
     public Member {
@@ -56,7 +61,7 @@ public record Member(
         return new Member(membership, epoch, target, List.of(), List.of(), true);
     }
 
-    /** The same with what it owns in a new epoch. */
+    /** Returns a copy with a new assignment and epoch. */
     Member withOwned(SortedMap<PartitionKey, Long> changed, SortedMap<PartitionKey, Long> toRevoke, long newEpoch) {
         return new Member(membership, newEpoch, target, listed(changed), listed(toRevoke), away);
     }

@@ -5,11 +5,11 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 
 /**
- * How a member wants to take part; what is not given is empty, what had a default has it.
+ * A member's subscription and options, with defaults applied. Strings that are not set are empty.
  *
- * @param topics by name
- * @param pattern and those whose whole name it matches; RE2 syntax
- * @param assignor by name; empty: whatever the others want
+ * @param topics the names of the subscribed topics
+ * @param pattern an RE2 expression; topics whose whole name matches are subscribed as well
+ * @param assignor the name of the preferred assignor, or empty for no preference
  */
 public record Membership(
         SortedSet<String> topics,
@@ -24,8 +24,8 @@ public record Membership(
     }
 
     /**
-     * The same, with no timeout shorter than before: the member may never hear that it was accepted, and act on its partitions for as long as it
-     * thinks it may.
+     * Returns a copy whose timeouts are at least the previous ones. The member may never receive the response, and
+     * would then keep processing its partitions according to the old timeouts.
      */
     Membership withTimeoutsNotBelow(Membership before) {
         return new Membership(

@@ -9,13 +9,17 @@ import java.util.Optional;
 import java.util.regex.MatchResult;
 
 /**
- * Regular expressions of members, which anybody may send. RE2/J matches in time linear in the text; but it writes counted repetitions out, and
- * those within others multiply: {@code ((a{1000}){1000}){1000}} takes all memory there is. So their counts are bounded.
+ * Validation and caching of subscription patterns, which are untrusted input. RE2/J matches in linear time, but it
+ * expands counted repetitions, and nested ones multiply: {@code ((a{1000}){1000}){1000}} would exhaust the heap. The
+ * product of the counts is therefore limited.
  */
 final class Patterns {
     private static final int KEPT_MAX = 1_000;
     private static final int REPETITIONS_MAX = 100;
-    /** Finds those that mean something else too (in brackets, after a backslash): refusing some more does no harm. */
+    /**
+     * Matches counted repetitions. It also matches literal braces in character classes or after a backslash, which only
+     * makes the check stricter.
+     */
     private static final java.util.regex.Pattern COUNTED = java.util.regex.Pattern.compile("\\{(\\d+)(?:,(\\d*))?\\}");
 
     private final Map<String, Pattern> compiled = new LinkedHashMap<>(16, 0.75f, true) {
@@ -25,12 +29,12 @@ final class Patterns {
         }
     };
 
-    /** What is wrong with it; empty if nothing is. */
+    /** Returns why the pattern is invalid, or empty if it is valid. */
     static Optional<String> problemWith(String pattern) {
         BigInteger repetitions =
                 COUNTED.matcher(pattern).results().map(Patterns::count).reduce(BigInteger.ONE, BigInteger::multiply);
         if (repetitions.compareTo(BigInteger.valueOf(REPETITIONS_MAX)) > 0) {
-            return Optional.of("counted repetitions multiply to more than " + REPETITIONS_MAX);
+            return Optional.of("the product of the repetition counts exceeds " + REPETITIONS_MAX);
         }
         try {
             Pattern unused = Pattern.compile(pattern);
@@ -47,7 +51,7 @@ final class Patterns {
         return count.max(BigInteger.ONE);
     }
 
-    /** Whether it matches the whole name. */
+    /** Returns whether the pattern matches the whole name. */
     boolean matches(String pattern, String name) {
         return compiled.computeIfAbsent(pattern, Pattern::compile).matches(name);
     }

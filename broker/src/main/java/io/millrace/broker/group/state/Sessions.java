@@ -8,8 +8,8 @@ import java.util.OptionalLong;
 import java.util.TreeSet;
 
 /**
- * Which members live, by one coordinator's monotonic clock. It is not in the log: after a change of coordinators all begin anew, so
- * that members live longer by that, and never shorter.
+ * The session and revocation deadlines of members, on one coordinator's monotonic clock. They are not in the log. A new
+ * coordinator restarts all sessions, so a failover can extend a session but never shorten it.
  */
 final class Sessions {
     record Key(String group, String memberId) {}
@@ -21,7 +21,7 @@ final class Sessions {
     private static final class Session {
         long expiresMillis;
         long revokedMillis = NEVER;
-        /** The highest that the member has shown: what comes with a lower one was overtaken. */
+        /** The highest epoch that the member has sent. Requests with a lower one are stale. */
         long seenEpoch;
 
         Due due(Key key) {
@@ -34,7 +34,7 @@ final class Sessions {
             .thenComparing(due -> due.key().group())
             .thenComparing(due -> due.key().memberId()));
 
-    /** The member lives, until then at least. */
+    /** Extends the member's session to at least the given time. */
     void heard(Key key, long untilMillis) {
         change(key, session -> session.expiresMillis = Math.max(session.expiresMillis, untilMillis));
     }
@@ -50,8 +50,8 @@ final class Sessions {
     }
 
     /**
-     * The member has to let go of something. If it does not hear of that, it stops by itself when its session is over; if it does, it has the time that
-     * it asked for.
+     * Sets the deadline for a revocation. If the member never learns of the revocation, it stops by itself when its
+     * session expires. If it does, it has its rebalance timeout to finish.
      */
     void revokes(Key key, Membership membership, long nowMillis) {
         change(key, session -> {
@@ -60,7 +60,7 @@ final class Sessions {
         });
     }
 
-    /** It has heard of that. */
+    /** Shortens the revocation deadline once the member is known to have received the revocation. */
     void knowsOfRevoking(Key key, long untilMillis) {
         change(
                 key,
@@ -68,7 +68,7 @@ final class Sessions {
                         session.revokedMillis == NEVER ? NEVER : Math.min(session.revokedMillis, untilMillis));
     }
 
-    /** It has let go of everything. */
+    /** Clears the revocation deadline, because the member has released all revoked partitions. */
     void hasRevoked(Key key) {
         change(key, session -> session.revokedMillis = NEVER);
     }
@@ -86,7 +86,7 @@ final class Sessions {
                 .isPresent();
     }
 
-    /** Somebody whose time is over, in one way or the other. */
+    /** Returns a member whose session or revocation deadline has passed, if there is one. */
     Optional<Key> due(long nowMillis) {
         return byTime.isEmpty() || byTime.first().atMillis() > nowMillis
                 ? Optional.empty()

@@ -5,12 +5,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** One decision of a {@link GroupMachine} while it is being made. */
+/** A builder that collects the records of one decision of a {@link GroupMachine}. */
 final class Step {
     private final GroupTable table;
     final long nowMillis;
     private final Map<String, Long> epochs = new HashMap<>();
-    /** By what they are about: only the last of each is worth writing down. */
+    /** The records by key. Only the last record for each key is written. */
     private final Map<Object, Fact> facts = new LinkedHashMap<>();
 
     Step(GroupTable table, long nowMillis) {
@@ -18,7 +18,7 @@ final class Step {
         this.nowMillis = nowMillis;
     }
 
-    /** The epoch that this decision begins in a group: one, however much it changes. */
+    /** Returns the group's new epoch. A decision increments the epoch only once, however much it changes. */
     long newEpoch(String group) {
         return epochs.computeIfAbsent(group, name -> {
             long next = table.group(name).map(Group::epoch).orElse(0L) + 1;

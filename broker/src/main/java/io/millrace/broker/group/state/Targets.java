@@ -13,7 +13,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** What each member of a group is to have in the end, by the topics that there are. */
+/** The computation of a group's target assignment from its subscriptions and the existing topics. */
 final class Targets {
     private final Assignors assignors;
     private final Patterns patterns = new Patterns();
@@ -22,7 +22,7 @@ final class Targets {
         this.assignors = assignors;
     }
 
-    /** By member. */
+    /** Returns the target assignment by member id. */
     Map<String, SortedSet<PartitionKey>> of(Group group, Topics topics) {
         List<Sharing.Member> members = new ArrayList<>();
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
@@ -55,7 +55,7 @@ final class Targets {
         return ids;
     }
 
-    /** What most members ask for. */
+    /** Returns the assignor that most members prefer. */
     static String assignorOf(Group group) {
         SortedMap<String, Integer> votes = new TreeMap<>();
         group.members().values().stream()

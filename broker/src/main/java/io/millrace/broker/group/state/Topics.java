@@ -14,11 +14,15 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** What groups must know of the cluster's metadata. Internal topics are not among these: nobody subscribes to them. */
+/** The part of the cluster metadata that groups need. It excludes internal topics, which cannot be subscribed to. */
 public final class Topics {
     public static final Topics NONE = new Topics(List.of(), 0);
 
-    /** @param racks for each partition those of its replicas' brokers */
+    /**
+     * A topic.
+     *
+     * @param racks the racks of each partition's replicas
+     */
     public record Topic(String name, long id, List<Set<String>> racks) {
         public Topic {
             racks = racks.stream().map(Set::copyOf).toList();
@@ -29,7 +33,11 @@ public final class Topics {
     private final SortedMap<Long, Topic> byId = new TreeMap<>();
     private final long asOf;
 
-    /** @param asOf the index of the metadata: a topic whose id is not higher, and which is not here, is gone for good */
+    /**
+     * Creates a snapshot.
+     *
+     * @param asOf the metadata log index; a missing topic whose id is not above it has been deleted
+     */
     public Topics(Collection<Topic> topics, long asOf) {
         topics.forEach(topic -> {
             byName.put(topic.name(), topic);
@@ -56,7 +64,7 @@ public final class Topics {
         return new Topics(topics, metadata.appliedIndex());
     }
 
-    /** Whether the topics are the same, whatever else has changed. */
+    /** Returns whether both snapshots have the same topics, regardless of their index. */
     public boolean hasSameAs(Topics other) {
         return byName.equals(other.byName);
     }

@@ -483,7 +483,7 @@ paths:
                     request
             example: {partitions: [{topic: orders, partition: 0, brokers: [1, 2, 4]}], dryRun: true}
       responses:
-        "200": {$ref: "#/components/responses/MovePlan"}
+        "200": {$ref: "#/components/responses/ReassignmentPlan"}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/rebalance-replicas:
     post:
@@ -510,7 +510,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [moves, brokers, advised, underWay]
+                required: [moves, brokers, recommended, inProgress]
                 additionalProperties: false
                 properties:
                   moves:
@@ -520,13 +520,13 @@ paths:
                   brokers:
                     type: array
                     description: The load of each broker that is eligible to hold replicas
-                    items: {$ref: "#/components/schemas/ReplicaShare"}
-                  advised:
+                    items: {$ref: "#/components/schemas/ReplicaLoad"}
+                  recommended:
                     type: boolean
                     description: >-
                       Whether rebalancing is recommended: broker loads differ by more than 25% of the mean, or replicas
                       of a partition share a rack while another rack has none
-                  underWay:
+                  inProgress:
                     type: boolean
                     description: Whether rebalancing is in progress. It continues until it completes or is stopped
         default: {$ref: "#/components/responses/Error"}
@@ -552,7 +552,7 @@ paths:
                 dryRun: {type: boolean, description: Return the plan without executing it}
             example: {brokerId: 3, dryRun: true}
       responses:
-        "200": {$ref: "#/components/responses/MovePlan"}
+        "200": {$ref: "#/components/responses/ReassignmentPlan"}
         default: {$ref: "#/components/responses/Error"}
   /api/v1/actions/undrain-broker:
     post:
@@ -651,7 +651,7 @@ paths:
                   additionalProperties: {type: string}
                   description: "The overrides to set, by key, with or without the millrace. prefix"
                 resetSettings: {type: array, items: {type: string}, description: The keys of the overrides to remove}
-            example: {settings: {replica-replacement-delay: 30 minutes, moves-per-broker: "2"}}
+            example: {settings: {replica-replacement-delay: 30 minutes, reassignment.max-per-broker: "2"}}
       responses:
         "200":
           description: The change was applied
@@ -769,7 +769,7 @@ components:
       content:
         application/json:
           schema: {type: object, additionalProperties: false}
-    MovePlan:
+    ReassignmentPlan:
       description: The reassignments that were started, or would be in a dry run
       content:
         application/json:
@@ -783,7 +783,7 @@ components:
               replicasAfter: {$ref: "#/components/schemas/ReplicaCounts"}
               brokers:
                 type: array
-                items: {$ref: "#/components/schemas/ReplicaShare"}
+                items: {$ref: "#/components/schemas/ReplicaLoad"}
                 description: The load of every registered broker
               warnings: {$ref: "#/components/schemas/Warnings"}
     Error:
@@ -834,18 +834,18 @@ components:
           items: {$ref: "#/components/schemas/Broker"}
           description: "The target brokers, with the preferred leader first"
         reason: {type: string}
-    ReplicaShare:
+    ReplicaLoad:
       type: object
       description: A broker's replica load. Reassignments already in progress are counted as complete
       required: [brokerId, before, after]
       additionalProperties: false
       properties:
         brokerId: {$ref: "#/components/schemas/Broker"}
-        before: {$ref: "#/components/schemas/Held"}
-        after: {$ref: "#/components/schemas/Held", description: The load after the plan}
-    Held:
+        before: {$ref: "#/components/schemas/ReplicaLoadTotals"}
+        after: {$ref: "#/components/schemas/ReplicaLoadTotals", description: The load after the plan}
+    ReplicaLoadTotals:
       type: object
-      required: [replicas, preferredLeaders, bytesInPerSecond, sizeBytes, carried]
+      required: [replicas, preferredLeaders, bytesInPerSecond, sizeBytes, relativeLoad]
       additionalProperties: false
       properties:
         replicas: {$ref: "#/components/schemas/Count"}
@@ -854,7 +854,7 @@ components:
           $ref: "#/components/schemas/Count"
           description: "The write rate to the replicas, as reported by their leaders"
         sizeBytes: {$ref: "#/components/schemas/Count"}
-        carried: {type: number, description: "The combined load, relative to the mean of all brokers (1.0)"}
+        relativeLoad: {type: number, description: "The combined load, relative to the mean of all brokers (1.0)"}
     ReplicaCounts:
       type: object
       description: The replica count by broker id. Reassignments already in progress are counted as complete
@@ -885,17 +885,17 @@ components:
     Settings: {type: object, additionalProperties: {type: string}, description: Topic settings by name}
     Health:
       type: object
-      required: [brokerId, at, status, problems, figures]
+      required: [brokerId, at, status, problems, statistics]
       additionalProperties: false
       properties:
         brokerId: {$ref: "#/components/schemas/Broker"}
         at: {$ref: "#/components/schemas/Time"}
         status: {enum: [OK, WARNING, CRITICAL], description: The highest severity among the problems}
         problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
-        figures: {$ref: "#/components/schemas/Figures"}
+        statistics: {$ref: "#/components/schemas/Statistics"}
     Problem:
       type: object
-      required: [problem, severity, count, since, whatToDo, affected]
+      required: [problem, severity, count, since, remedy, affected]
       additionalProperties: false
       properties:
         problem:
@@ -903,7 +903,7 @@ components:
             - BROKER_NOT_READY
             - NO_LEADER
             - NO_CONTROLLER
-            - CONTROLLER_CHANGES
+            - CONTROLLER_FAILOVER
             - DISK_FULL
             - FAILED_REPLICA
             - DAMAGED_REPLICA
@@ -918,7 +918,7 @@ components:
         severity: {enum: [WARNING, CRITICAL]}
         count: {$ref: "#/components/schemas/Count"}
         since: {$ref: "#/components/schemas/Time", description: When this broker first detected the problem}
-        whatToDo: {type: string, minLength: 1}
+        remedy: {type: string, minLength: 1}
         affected:
           type: array
           description: The first 100 entries
@@ -930,14 +930,14 @@ components:
               subject: {type: string}
               detail: {type: string}
               since: {$ref: "#/components/schemas/Time"}
-    Figures:
+    Statistics:
       type: object
-      required: [leaders, replicas, asleep, underReplicated, withoutLeader, lagEntriesMax, uncommittedEntriesMax]
+      required: [leaders, replicas, quiesced, underReplicated, offlinePartitions, lagEntriesMax, uncommittedEntriesMax]
       additionalProperties: false
       properties:
         leaders: {$ref: "#/components/schemas/Count", description: The number of partitions that this broker leads}
         replicas: {$ref: "#/components/schemas/Count", description: The number of replicas assigned to this broker}
-        asleep:
+        quiesced:
           $ref: "#/components/schemas/Count"
           description: The number of this broker's replicas that are quiesced
         underReplicated:
@@ -945,7 +945,7 @@ components:
           description: >-
             Under-replicated partitions that this broker leads, plus partitions without a leader. A partition without a
             leader is counted only by the first reachable broker in its replica list
-        withoutLeader:
+        offlinePartitions:
           $ref: "#/components/schemas/Count"
           description: The number of partitions in the cluster that have no leader
         lagEntriesMax: {$ref: "#/components/schemas/Count", description: "The largest follower lag, in log entries"}
@@ -978,12 +978,12 @@ components:
                 description: The number of replicas that the broker holds or is the target of
     Controller:
       type: object
-      required: [epoch, brokerId, underWay, controller]
+      required: [epoch, brokerId, inProgress, controller]
       additionalProperties: false
       properties:
         epoch: {$ref: "#/components/schemas/Count"}
         brokerId: {$ref: "#/components/schemas/MaybeBroker"}
-        underWay:
+        inProgress:
           type: object
           description: The reassignments in progress
           required: [count, moves]
@@ -995,7 +995,7 @@ components:
               description: The first 100 entries
               items:
                 type: object
-                required: [topic, partition, from, to, cause, waitsFor]
+                required: [topic, partition, from, to, cause, blockedReason]
                 additionalProperties: false
                 properties:
                   topic: {type: string}
@@ -1005,23 +1005,23 @@ components:
                     type: array
                     items: {$ref: "#/components/schemas/Broker"}
                     description: "The target brokers, with the preferred leader first"
-                  cause: {enum: [REQUESTED, DRAIN, LOSS, BALANCE, GROWTH]}
-                  waitsFor:
+                  cause: {enum: [REQUESTED, DRAIN, BROKER_LOST, BALANCE, CLUSTER_GROWTH]}
+                  blockedReason:
                     type: string
                     description: Why the reassignment is not progressing. Empty if nothing is known to block it
         controller:
           type: object
           required:
-            [brokerId, phase, epoch, since, waiting, withoutLeader, underReplicated, leaderBalance, replicaBalance,
+            [brokerId, phase, epoch, since, waiting, offlinePartitions, underReplicated, leaderBalance, replicaBalance,
              decisions]
           additionalProperties: false
           properties:
             brokerId: {$ref: "#/components/schemas/Broker"}
-            phase: {enum: [CLAIMING, RULING, DEPOSED]}
+            phase: {enum: [CLAIMING, ACTIVE, FENCED]}
             epoch: {$ref: "#/components/schemas/Count"}
             since: {type: [string, "null"], format: date-time}
             waiting: {$ref: "#/components/schemas/Count", description: The number of queued requests}
-            withoutLeader:
+            offlinePartitions:
               $ref: "#/components/schemas/Count"
               description: "Partitions without a leader, according to broker reports that can be a few seconds old"
             underReplicated:
@@ -1048,7 +1048,7 @@ components:
       additionalProperties: false
       properties:
         space:
-          enum: [AMPLE, LOW, EXHAUSTED]
+          enum: [NORMAL, LOW, EXHAUSTED]
           description: "LOW: leaders reject produce requests. EXHAUSTED: followers also stop appending"
         freeBytes: {type: integer}
         reserveBytes: {$ref: "#/components/schemas/Count"}
@@ -1118,13 +1118,13 @@ components:
               leaderTerm: {$ref: "#/components/schemas/Count"}
     TopicDisk:
       type: object
-      required: [topic, bytes, bytesByBroker, silentReplicas]
+      required: [topic, bytes, bytesByBroker, unresponsiveReplicas]
       additionalProperties: false
       properties:
         topic: {type: string}
         bytes: {$ref: "#/components/schemas/Count"}
         bytesByBroker: {type: object, additionalProperties: {$ref: "#/components/schemas/Count"}}
-        silentReplicas:
+        unresponsiveReplicas:
           type: integer
           minimum: 0
           description: The number of replicas that did not respond within two seconds and are missing from the sizes
@@ -1262,7 +1262,7 @@ components:
           description: The other members of the Raft group. Reported only by a leader
     Peer:
       type: object
-      required: [brokerId, voter, matchIndex, lagEntries, probing, silentMillis, awaitedMillis]
+      required: [brokerId, voter, matchIndex, lagEntries, probing, sinceLastResponseMillis, responseWaitMillis]
       additionalProperties: false
       properties:
         brokerId: {$ref: "#/components/schemas/Broker"}
@@ -1272,10 +1272,10 @@ components:
         probing:
           type: boolean
           description: Whether the leader is still searching for the last entry on which both logs agree
-        silentMillis:
+        sinceLastResponseMillis:
           $ref: "#/components/schemas/MaybeCount"
           description: The time since the peer's last response. Null if it has never responded to this leader
-        awaitedMillis:
+        responseWaitMillis:
           $ref: "#/components/schemas/Count"
           description: >-
             How long the leader has been waiting for a response: since the last response, the election, or the end of
@@ -1313,12 +1313,12 @@ components:
           type: array
           items:
             type: object
-            required: [memberId, epoch, membership, assignment, revoking, away]
+            required: [memberId, epoch, subscription, assignment, revoking, temporarilyLeft]
             additionalProperties: false
             properties:
               memberId: {type: string}
               epoch: {$ref: "#/components/schemas/Count"}
-              membership:
+              subscription:
                 type: object
                 required: [topics, pattern, instanceId, rack, assignor, sessionTimeoutMillis, rebalanceTimeoutMillis]
                 additionalProperties: false
@@ -1335,7 +1335,7 @@ components:
                 items: {type: string}
                 description: "Partitions, each in the form topic-partition"
               revoking: {type: array, items: {type: string}}
-              away: {type: boolean, description: True for a static member that is expected to rejoin}
+              temporarilyLeft: {type: boolean, description: True for a static member that is expected to rejoin}
         partitions:
           type: array
           items:
@@ -1361,7 +1361,7 @@ components:
           type: array
           items:
             type: object
-            required: [key, value, origin, where, live]
+            required: [key, value, origin, location, live]
             additionalProperties: false
             properties:
               key: {type: string}
@@ -1369,7 +1369,7 @@ components:
               origin:
                 enum: [DEFAULT, FILE, ENVIRONMENT, COMMAND_LINE, DYNAMIC, DERIVED]
                 description: "DYNAMIC: an override set at runtime. DERIVED: computed from other settings"
-              where:
+              location:
                 $ref: "#/components/schemas/MaybeText"
                 description: >-
                   The exact source: a file and line, an environment variable, a -D key, or the scope of an override

@@ -27,7 +27,7 @@ class AssignorsTest {
     private static final List<String> RACKS = List.of("a", "b", "c");
 
     @Property(tries = 300)
-    void everyAssignorGivesEachPartitionToOneOfItsReaders(@ForAll long seed) {
+    void everyAssignorAssignsEachPartitionToOneSubscriber(@ForAll long seed) {
         Sharing sharing = random(seed, false);
 
         for (String name : ASSIGNORS.names()) {
@@ -48,7 +48,7 @@ class AssignorsTest {
     }
 
     @Property(tries = 300)
-    void theSameQuestionHasTheSameAnswerAndAnAnswerIsLeftAsItIs(@ForAll long seed) {
+    void assignorsAreDeterministicAndStable(@ForAll long seed) {
         for (String name : ASSIGNORS.names()) {
             Map<String, SortedSet<PartitionKey>> shares = ASSIGNORS.assign(name, random(seed, false));
 
@@ -59,7 +59,7 @@ class AssignorsTest {
     }
 
     @Property(tries = 300)
-    void amongMembersThatReadTheSameNobodyHasMoreThanOneMore(@ForAll long seed) {
+    void countsDifferByAtMostOneWithEqualSubscriptions(@ForAll long seed) {
         for (String name : List.of(Assignors.STICKY, Assignors.RACK_AWARE, Assignors.ROUND_ROBIN)) {
             Sharing sharing = random(seed, true);
             Map<String, SortedSet<PartitionKey>> shares = ASSIGNORS.assign(name, sharing);
@@ -70,7 +70,7 @@ class AssignorsTest {
     }
 
     @Property(tries = 300)
-    void stickyMovesNoMoreThanEvennessTakes(@ForAll long seed) {
+    void stickyMovesMinimumNumberOfPartitions(@ForAll long seed) {
         Sharing sharing = random(seed, true);
         Map<String, SortedSet<PartitionKey>> shares = ASSIGNORS.assign(Assignors.STICKY, sharing);
 
@@ -95,12 +95,13 @@ class AssignorsTest {
             had.retainAll(of(shares, member));
             kept += had.size();
         }
-        // What nobody has fills gaps first; only the rest of the gaps, or what is above the ceiling, must move.
+        // Unowned partitions fill the gaps first. Only the remaining gaps, or the excess over the ceiling, require
+        // moves.
         assertThat(owned - kept).isEqualTo(Math.max(tooMany, tooFew - unowned));
     }
 
     @Property(tries = 200)
-    void withDifferentTopicsNoSingleStepWouldMakeItMoreEven(@ForAll long seed) {
+    void noSingleMoveImprovesBalanceWithMixedSubscriptions(@ForAll long seed) {
         Sharing sharing = random(seed, false);
         for (String name : List.of(Assignors.STICKY, Assignors.RACK_AWARE)) {
             Map<String, SortedSet<PartitionKey>> shares = ASSIGNORS.assign(name, sharing);
@@ -119,7 +120,7 @@ class AssignorsTest {
     }
 
     @Property(tries = 300)
-    void rackAwareHasAtLeastAsManyNearAsSticky(@ForAll long seed) {
+    void rackAwareIsAtLeastAsRackLocalAsSticky(@ForAll long seed) {
         Sharing sharing = random(seed, true);
         Sharing empty = having(sharing, new HashMap<>());
 
@@ -128,7 +129,7 @@ class AssignorsTest {
     }
 
     @Test
-    void rackAwareReadsFromTheNeighboursWhereThereAreSome() {
+    void rackAwareAssignsAllPartitionsLocallyWhenPossible() {
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
         IntStream.range(0, 12).forEach(i -> partitions.put(new PartitionKey(1, i), Set.of(RACKS.get(i % 3))));
         List<Sharing.Member> members = IntStream.range(0, 3)
@@ -140,10 +141,10 @@ class AssignorsTest {
                 .isEqualTo(12);
     }
 
-    /** Looking at each partition for each that moves takes hours for so many. */
+    /** An algorithm that scans all partitions for each move would take hours here. */
     @Test
     @Timeout(120)
-    void halfOfVeryManyPartitionsGoToTheSecondMember() {
+    void rebalanceScalesToVeryManyPartitions() {
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
         IntStream.range(0, 200_000).forEach(i -> partitions.put(new PartitionKey(i % 3, i), Set.of(RACKS.get(i % 2))));
         Set<Long> all = Set.of(0L, 1L, 2L);
@@ -159,7 +160,7 @@ class AssignorsTest {
     }
 
     @Test
-    void rangeGivesNeighboursOfEachTopic() {
+    void rangeAssignsContiguousPartitionsOfEachTopic() {
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
         for (long topic = 1; topic <= 2; topic++) {
             for (int i = 0; i < 5; i++) {
@@ -183,7 +184,7 @@ class AssignorsTest {
     }
 
     @Property(tries = 20)
-    void whatAnAddedAssignorAnswersIsUsedOnlyIfItCanBe(@ForAll @IntRange(max = 3) int kind) {
+    void customAssignorResultIsUsedOnlyIfValid(@ForAll @IntRange(max = 3) int kind) {
         Sharing sharing = random(7, true);
         Assignor added = new Assignor() {
             @Override
@@ -195,9 +196,9 @@ class AssignorsTest {
             public Map<String, Set<PartitionKey>> assign(Sharing asked) {
                 Set<PartitionKey> all = asked.partitions().keySet();
                 return switch (kind) {
-                    case 0 -> Map.of(); // leaves all out
-                    case 1 -> throw new IllegalStateException("a planted fault");
-                    case 2 -> { // gives all to everybody
+                    case 0 -> Map.of(); // assigns nothing
+                    case 1 -> throw new IllegalStateException("an injected fault");
+                    case 2 -> { // assigns every partition to every member
                         Map<String, Set<PartitionKey>> twice = new HashMap<>();
                         asked.members().forEach(member -> twice.put(member.id(), all));
                         yield twice;

@@ -1,24 +1,24 @@
 package io.millrace.broker.group.state;
 
-/** What a broken implementation might do: the simulations must find each. */
+/** Bugs that can be injected into the simulations, which must detect each of them. */
 enum Flaw {
     NONE,
-    /** A heartbeat that comes late is taken for one of now. */
+    /** A stale heartbeat is treated as current. */
     IGNORES_EPOCHS,
-    /** Partitions are given on as soon as they are taken away. */
+    /** Partitions are reassigned without waiting for their revocation. */
     DOES_NOT_WAIT_FOR_OWNERS,
-    /** Answers before the decision is committed. */
+    /** The coordinator responds before its decision is committed. */
     ANSWERS_BEFORE_COMMIT,
-    /** A new coordinator takes members for dead whom it has not heard yet. */
+    /** A new coordinator expires the members that have not contacted it yet. */
     FORGETS_SESSIONS,
-    /** A commit that was overtaken holds. */
+    /** A stale offset commit is applied. */
     LETS_OFFSETS_GO_BACK,
-    /** What a deposed coordinator decides is written after its successor has read the log. */
+    /** A deposed coordinator's decision is written after its successor has loaded the log. */
     WRITES_WHEN_DEPOSED,
-    /** A new coordinator begins before it has read all that is committed. */
+    /** A new coordinator starts serving before it has loaded all committed records. */
     READS_TOO_LITTLE,
-    /** The log is cut before its last checkpoint, and that has no offsets. */
+    /** Checkpoints omit the offsets, and the log is truncated before them. */
     FORGETS_OFFSETS_IN_CHECKPOINTS,
-    /** A member acts on although nobody has answered it for long. */
+    /** A member keeps processing although it has had no response for longer than its session. */
     MEMBER_NEVER_STOPS
 }

@@ -95,7 +95,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void onlyWhatMovesIsTakenAndItIsGivenOnWhenItsOwnerHasLetGo() {
+    void onlyMovedPartitionsAreRevokedAndAreGrantedAfterRelease() {
         GroupReply.Assigned alone = assigned(join("a", of("t")));
         assertThat(alone.assignment()).containsExactly(p(0), p(1), p(2), p(3));
 
@@ -114,7 +114,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void aLateHeartbeatDoesNotLetGoOfWhatWasGrantedSince() {
+    void staleHeartbeatDoesNotReleaseLaterGrant() {
         GroupReply.Assigned a = assigned(join("a", of("t")));
         join("b", of("t"));
         GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
@@ -122,9 +122,9 @@ class GroupMachineTest {
         ask(new GroupCommand.Leave(G, "b", false));
         GroupReply.Assigned whole = assigned(heartbeat("a", half.memberEpoch(), half.assignment()));
         assertThat(whole.assignment()).hasSize(4);
-        join("c", of("t")); // and two are to go again
+        join("c", of("t")); // two partitions are revoked again
 
-        // It was sent before a heard that it has all again.
+        // Member a sent this heartbeat before it learned that it owns all partitions again.
         heartbeat("a", half.memberEpoch(), half.assignment());
 
         assertThat(machine.table()
@@ -136,7 +136,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void whatIsUnknownOrWrongIsRefused() {
+    void unknownOrInvalidRequestsAreRejected() {
         assertThat(refused(heartbeat("a", 3, List.of()))).isEqualTo(new Failure.UnknownMember(G, "a"));
         assertThat(refused(ask(new GroupCommand.Describe(G)))).isEqualTo(new Failure.UnknownGroup(G));
         assertThat(refused(ask(new GroupCommand.Delete(G)))).isEqualTo(new Failure.UnknownGroup(G));
@@ -159,7 +159,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void aCoordinatorTakesNoMoreGroupsThanItsLimitUntilOneIsForgotten() {
+    void groupLimitAppliesUntilGroupIsDeleted() {
         for (String group : List.of("a", "b", "c")) {
             ask(joinOf(group));
         }
@@ -178,7 +178,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void anEpochThatTheMemberHasLeftBehindIsRefused() {
+    void staleMemberEpochIsFenced() {
         GroupReply.Assigned first = assigned(join("a", of("t")));
         join("b", of("t"));
         GroupReply.Assigned second = assigned(heartbeat("a", first.memberEpoch(), first.assignment()));
@@ -189,7 +189,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void onlyTheOwnerCommitsAndOfWhatItHadInThatEpoch() {
+    void commitRequiresOwnershipInGivenEpoch() {
         GroupReply.Assigned a = assigned(join("a", of("t")));
         GroupReply.Assigned b = assigned(join("b", of("t")));
         assertThat(outcome(commit("a", a.memberEpoch(), 3, 5, false)).offset()).contains(5L);
@@ -202,7 +202,7 @@ class GroupMachineTest {
                 .partition();
         assertThat(outcome(commit("b", b.memberEpoch(), moving, 1, false)).refusal())
                 .contains(new Failure.PartitionNotOwned(G, "b", "t", moving));
-        // Before it lets go, and with the epoch in which it got what it still has.
+        // Allowed before the release, and with the old epoch for a partition that it still owns.
         assertThat(outcome(commit("a", half.memberEpoch(), moving, 6, false)).offset())
                 .contains(6L);
         assertThat(outcome(commit("a", a.memberEpoch(), half.assignment().get(0).partition(), 7, false))
@@ -211,7 +211,7 @@ class GroupMachineTest {
         heartbeat("a", half.memberEpoch(), half.assignment());
         assertThat(outcome(commit("a", half.memberEpoch(), moving, 8, false)).refusal())
                 .isPresent();
-        // b has it now, and not since that epoch.
+        // Member b owns the partition now, but did not in that epoch.
         assertThat(outcome(commit("b", b.memberEpoch(), moving, 8, false)).refusal())
                 .isPresent();
         long now = assigned(heartbeat("b", b.memberEpoch(), List.of())).memberEpoch();
@@ -219,7 +219,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void anOffsetGoesBackOnPurposeOnly() {
+    void offsetIsRewoundOnlyIfAllowed() {
         assertThat(outcome(commit("", 0, 0, 5, false)).offset()).contains(5L);
         assertThat(outcome(commit("", 0, 0, 3, false)).offset()).contains(5L);
         assertThat(outcome(commit("", 0, 0, 3, true)).offset()).contains(3L);
@@ -229,7 +229,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void twoMembersWithOneInstanceIdAreNotLetIn() {
+    void duplicateInstanceIdIsRejected() {
         join("a", instance("i"));
 
         assertThat(refused(join("b", instance("i")))).isEqualTo(new Failure.InstanceIdInUse(G, "i", "a"));
@@ -238,7 +238,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void aStaticMemberThatComesBackHasItsPartitionsAndDisturbsNobody() {
+    void returningStaticMemberKeepsPartitionsWithoutRebalance() {
         GroupReply.Assigned other = assigned(join("o", of("t")));
         join("a", instance("i"));
         GroupReply.Assigned half = assigned(heartbeat("o", other.memberEpoch(), other.assignment()));
@@ -260,7 +260,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void aStaticMemberThatDoesNotComeBackIsReplaced() {
+    void staticMemberIsReplacedIfItDoesNotReturn() {
         join("a", instance("i"));
         ask(new GroupCommand.Leave(G, "a", true));
         GroupReply.Assigned b = assigned(join("b", of("t")));
@@ -276,7 +276,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void aPausedMemberThatComesBackAfterItsSessionHasNothing() {
+    void pausedMemberLosesPartitionsAfterSessionTimeout() {
         GroupReply.Assigned a = assigned(join("a", of("t")));
         GroupReply.Assigned b = assigned(join("b", of("t")));
         later(SESSION - 1);
@@ -291,11 +291,11 @@ class GroupMachineTest {
     }
 
     @Test
-    void whoDoesNotLetGoInTimeLosesThatAndNothingElse() {
+    void revocationTimeoutTakesOnlyRevokedPartitions() {
         GroupReply.Assigned a = assigned(join("a", of("t")));
         GroupReply.Assigned b = assigned(join("b", of("t")));
         GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
-        heartbeat("a", half.memberEpoch(), a.assignment()); // knows, and holds on to it
+        heartbeat("a", half.memberEpoch(), a.assignment()); // acknowledges the revocation but keeps the partitions
         for (int i = 0; i < 11; i++) {
             later(REBALANCE / 12);
             heartbeat("a", half.memberEpoch(), a.assignment());
@@ -311,11 +311,11 @@ class GroupMachineTest {
     }
 
     @Test
-    void afterAFailOverMembersLiveForAWholeSessionAndGoOnWhereTheyWere() {
+    void failoverRestartsSessionsAndKeepsAssignments() {
         GroupReply.Assigned a = assigned(join("a", of("t")));
         join("b", of("t"));
         GroupReply.Assigned half = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
-        now += 10 * SESSION; // nobody looked after them meanwhile
+        now += 10 * SESSION; // no coordinator runs during this time
         machine = newMachine();
         later(SESSION);
 
@@ -324,9 +324,9 @@ class GroupMachineTest {
         assertThat(assigned(heartbeat("b", 2, List.of())).assignment()).hasSize(2);
     }
 
-    /** The next heartbeat may reach the deposed one, and be the last that is answered. */
+    /** The member's next heartbeat may reach the deposed coordinator, and be the last one that gets a response. */
     @Test
-    void aHeartbeatDoesNotTakeAwayTheTimeThatIsAllowedForADeposedCoordinator() {
+    void heartbeatDoesNotShortenFailoverGracePeriod() {
         GroupReply.Assigned a = assigned(join("a", of("t")));
         machine = newMachine();
         heartbeat("a", a.memberEpoch(), a.assignment());
@@ -336,9 +336,9 @@ class GroupMachineTest {
         assertThat(committed.group(G).orElseThrow().members()).isEmpty();
     }
 
-    /** Seed 589 of the simulation with Raft. */
+    /** Regression test for seed 589 of the simulation with Raft. */
     @Test
-    void aJoinThatComesAgainAfterItsMemberHasExpiredDoesNotBringThatBack() {
+    void duplicateJoinAfterExpiryDoesNotReviveOldEpoch() {
         GroupReply.Assigned a = assigned(join("a", of("t")));
         later(SESSION);
         join("b", of("t"));
@@ -349,7 +349,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void aClockThatJumpsBetweenCoordinatorsExpiresNothing() {
+    void clockJumpBetweenCoordinatorsExpiresNothing() {
         commit("", 0, 0, 5, false);
         long epoch = assigned(join("a", of("t"))).memberEpoch();
         now += 100 * WEEK;
@@ -365,7 +365,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void aGroupThatIsEmptyForAWeekIsForgottenWhoeverWatches() {
+    void emptyGroupExpiresAfterRetentionAcrossFailovers() {
         commit("", 0, 0, 5, false);
         for (int hour = 1; hour <= 7 * 24 - 2; hour++) {
             later(3_600_000);
@@ -381,7 +381,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void aGroupIsNotForgottenWhileSomebodyCommits() {
+    void emptyGroupDoesNotExpireWhileOffsetsAreCommitted() {
         for (int day = 0; day < 30; day++) {
             commit("", 0, 0, day, false);
             for (int hour = 0; hour < 24; hour++) {
@@ -392,7 +392,7 @@ class GroupMachineTest {
     }
 
     @Test
-    void topicsThatComeAndGoAreFollowed() {
+    void assignmentFollowsTopicCreationAndDeletion() {
         GroupReply.Assigned a = assigned(join("a", matching("t|new.*")));
         commit("a", a.memberEpoch(), 1, 5, false);
         topics = new Topics(
@@ -415,16 +415,16 @@ class GroupMachineTest {
     }
 
     @Test
-    void offsetsOfATopicThatTheMetadataDoesNotKnowYetAreKept() {
+    void offsetsOfTopicNewerThanMetadataAreKept() {
         commit("", 0, 0, 5, false);
-        topics = new Topics(List.of(), 6); // older than the topic
+        topics = new Topics(List.of(), 6); // the metadata is older than the topic
         machine.topicsChanged(topics, now).facts().forEach(committed::apply);
 
         assertThat(machine.table().group(G).orElseThrow().offsets()).hasSize(1);
     }
 
     @Test
-    void whoIsAheadOfTheCoordinatorIsToldToAskAgain() {
+    void memberAheadOfCoordinatorGetsRetriableError() {
         long epoch = assigned(join("a", of("t"))).memberEpoch();
 
         assertThat(refused(ask(new GroupCommand.FetchOffsets(G, "a", epoch + 1))))
@@ -433,9 +433,9 @@ class GroupMachineTest {
         assertThat(refused(commit("a", epoch + 1, 0, 5, false))).isInstanceOf(Failure.CoordinatorUnavailable.class);
     }
 
-    /** It may never hear that this was accepted, and act on its partitions for as long as before. */
+    /** The member may never receive the response, and would keep processing according to the old timeouts. */
     @Test
-    void nobodyShortensHisOwnSession() {
+    void memberCannotShortenItsTimeouts() {
         long epoch = assigned(join("a", of("t"))).memberEpoch();
         Membership shorter = new Membership(new TreeSet<>(Set.of("t")), "", "", "", "", SESSION - 1, REBALANCE - 1);
         assigned(ask(new GroupCommand.Heartbeat(G, "a", epoch, Optional.of(shorter), new TreeSet<>())));

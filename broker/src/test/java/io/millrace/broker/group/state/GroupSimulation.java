@@ -12,8 +12,10 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * {@link SimulatedMembers} and their coordinators around a log that is only a list, in virtual time, from one seed: fast, and with fail-overs at the worst moments. Coordinators
- * fail between what they decide and what is committed, and go on for seconds when they are deposed; each has a clock of its own; the log's beginning is cut behind checkpoints.
+ * A deterministic simulation of {@link SimulatedMembers} and their coordinators in virtual time. The log is a plain
+ * list, so the simulation is fast and can fail over at the worst moments. Coordinators fail between a decision and its
+ * commit, and keep running for seconds after they are deposed. Each has its own clock. The log's prefix is truncated
+ * after checkpoints.
  */
 final class GroupSimulation implements SimulatedMembers.Stage {
     private record Event(long at, long order, Runnable what) {}
@@ -25,16 +27,16 @@ final class GroupSimulation implements SimulatedMembers.Stage {
     private long now;
     private long order;
 
-    /** Committed, in order. The first {@code cut} are trimmed away. */
+    /** The committed records, in order. The first {@code logStart} of them are truncated. */
     private final List<Fact> log = new ArrayList<>();
 
-    /** What all of it comes to. */
+    /** The state after applying the whole log. */
     private final GroupTable whole = new GroupTable();
 
     private int cut;
     private SimulatedCoordinator coordinator;
     private Optional<SimulatedCoordinator> deposed = Optional.empty();
-    /** Members on the deposed coordinator's side of a split. */
+    /** The members on the deposed coordinator's side of a network partition. */
     private final Set<String> cutOff = new HashSet<>();
 
     final SimulatedMembers members;
@@ -106,7 +108,7 @@ final class GroupSimulation implements SimulatedMembers.Stage {
         }
     }
 
-    /** Each has a clock that began when it liked. */
+    /** Creates the next coordinator, with a random clock offset. */
     private SimulatedCoordinator nextCoordinator() {
         long clockBegan = random.nextInt(1_000_000);
         int end = flaw == Flaw.READS_TOO_LITTLE ? Math.max(cut, log.size() - 3) : log.size();
@@ -134,7 +136,7 @@ final class GroupSimulation implements SimulatedMembers.Stage {
         write(coordinator);
         deposed.filter(old -> flaw == Flaw.WRITES_WHEN_DEPOSED).ifPresent(this::write);
         if (flaw == Flaw.NONE && !coordinator.machine.table().equals(whole)) {
-            throw new Broken("the state is not what the log says");
+            throw new Broken("the coordinator's state differs from the log");
         }
     }
 
@@ -160,10 +162,10 @@ final class GroupSimulation implements SimulatedMembers.Stage {
                 append(fact);
             }
         }
-        // Segments go as a whole: some of what is before the checkpoint stays.
+        // Only whole segments are deleted, so some records before the checkpoint remain.
         cut = from - random.nextInt(from - cut + 1);
         if (flaw == Flaw.NONE && !folded(cut, log.size()).equals(whole)) {
-            throw new Broken("the log from " + cut + " on says something else than the whole");
+            throw new Broken("the log from " + cut + " on yields a different state than the whole log");
         }
     }
 

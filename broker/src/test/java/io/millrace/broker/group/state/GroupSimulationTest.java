@@ -8,13 +8,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Thousands of schedules; a failure names its seed, and {@code new GroupSimulation(seed, Flaw.NONE).run(STEPS)} replays it. */
+/**
+ * Runs many random schedules. A failure reports its seed, which {@code new GroupSimulation(seed,
+ * InjectedBug.NONE).run(STEPS)} replays.
+ */
 class GroupSimulationTest {
     private static final int STEPS = 4_000;
     private static final int SEEDS = Integer.getInteger("millrace.groups.seeds", 200);
 
     @Test
-    void whateverHappensPartitionsHaveOneOwnerAndOffsetsGoForward() {
+    void partitionsHaveOneOwnerAndOffsetsAdvanceUnderFaults() {
         int rebalances = 0;
         int failOvers = 0;
         int commits = 0;
@@ -29,22 +32,22 @@ class GroupSimulationTest {
             failOvers += simulation.failOvers;
             commits += simulation.members.commits;
         }
-        // Else it has shown nothing.
+        // Check that the runs exercised enough events to be meaningful.
         assertThat(rebalances).isGreaterThan(10 * SEEDS);
         assertThat(failOvers).isGreaterThan(2 * SEEDS);
         assertThat(commits).isGreaterThan(50 * SEEDS);
     }
 
-    /** The rarest shows in one seed of a hundred, so there are more of them than that; it ends with the first. */
+    /** The rarest bug appears in about one of 100 seeds, so many more are tried. The search stops at the first hit. */
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
-    void eachPlantedFlawIsFound(Flaw flaw) {
+    void everyInjectedBugIsDetected(Flaw flaw) {
         OptionalLong found = LongStream.rangeClosed(1, 10L * SEEDS)
                 .filter(seed -> isBroken(seed, flaw))
                 .findFirst();
 
         System.out.printf("%s: %s%n", flaw, found);
-        assertThat(found).as("a seed that shows %s", flaw).isPresent();
+        assertThat(found).as("a seed that exposes %s", flaw).isPresent();
     }
 
     private static boolean isBroken(long seed, Flaw flaw) {

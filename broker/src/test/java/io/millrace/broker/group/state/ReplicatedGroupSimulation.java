@@ -17,24 +17,32 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@link SimulatedMembers} in the simulator of Raft: their group's facts are entries of a partition with the real core and log, on three brokers that are killed, stand still, are cut off and
- * lose their disks; whoever leads it coordinates. All that is checked of any Raft group is checked of this one, too.
+ * A simulation of {@link SimulatedMembers} on top of the Raft simulator. The coordinator records are entries of a
+ * partition that uses the real Raft core and log. Its three brokers are killed, paused and partitioned, and lose their
+ * disks. The partition's leader is the coordinator. All invariants of Raft groups are checked as well.
  */
 final class ReplicatedGroupSimulation implements SimulatedMembers.Stage {
     private static final List<Integer> BROKERS = List.of(1, 2, 3);
-    /** A write that was not appended, since leadership was about to be handed over, is not told of here. */
+    /**
+     * The delay before a write is resent. The simulator does not report writes that were dropped during a leadership
+     * transfer.
+     */
     private static final long WRITE_AGAIN_MILLIS = 1_000;
 
-    /** @param number counts the writes of all coordinators */
+    /**
+     * One write of a coordinator.
+     *
+     * @param number a sequence number across all coordinators
+     */
     private record Write(long number, List<Fact> facts) {}
 
     private final Random random;
     private final Flaw flaw;
     private final SimulatedBrokers<Broker> brokers;
     private final SimulatedGroup partition;
-    /** An entry of the simulated log has a value, which stands for one of these. */
+    /** The writes, by the value of their entry in the simulated log. */
     private final Map<Long, Write> writes = new HashMap<>();
-    /** And a snapshot its index, which stands for all facts that held there. */
+    /** The records that were current at each snapshot, by snapshot index. */
     private final Map<Long, List<Fact>> checkpoints = new HashMap<>();
 
     private long writesEver;
@@ -76,7 +84,7 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Stage {
         brokers.after(millis * 1_000, what);
     }
 
-    /** To any broker, which passes it on to whom it takes for the leader. */
+    /** Sends the command to a random broker, which forwards it to the leader that it knows. */
     @Override
     public void deliver(GroupCommand command, Consumer<GroupReply> replyTo) {
         int asked = BROKERS.get(random.nextInt(BROKERS.size()));
@@ -91,7 +99,7 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Stage {
         return table;
     }
 
-    /** What the log comes to, on one broker. */
+    /** The state machine that applies the log on one broker. */
     private final class Replica implements StateMachine {
         private GroupTable table = new GroupTable();
         private long index;
@@ -151,12 +159,12 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Stage {
         }
     }
 
-    /** A process: it has a coordinator for each term in which its replica leads. */
+    /** A broker incarnation. It runs a coordinator for each term in which its replica is the leader. */
     private final class Broker implements SimulatedBrokers.Software {
         private final int id;
         private @Nullable SimulatedCoordinator coordinator;
         private long term;
-        /** One at a time, of all that waited. */
+        /** The write in flight. There is at most one, and it includes all decisions that were pending. */
         private @Nullable Write write;
 
         private int decisionsInWrite;
@@ -189,7 +197,9 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Stage {
             return (Replica) partition.stateOn(id).orElseThrow();
         }
 
-        /** One begins when it has read up to the first entry of its term. */
+        /**
+         * Returns the current coordinator, if any. A coordinator starts once the first entry of its term is applied.
+         */
         private @Nullable SimulatedCoordinator coordinator() {
             OptionalLong led = partition.termServedBy(id);
             if (!led.equals(OptionalLong.of(term))) {

@@ -12,7 +12,7 @@ class ReplicatedGroupSimulationTest {
     private static final int SEEDS = Integer.getInteger("millrace.groups.raft.seeds", 40);
 
     @Test
-    void whateverBefallsBrokersPartitionsHaveOneOwnerAndOffsetsGoForward() {
+    void partitionsHaveOneOwnerAndOffsetsAdvanceUnderBrokerFaults() {
         int rebalances = 0;
         int coordinators = 0;
         int commits = 0;
@@ -30,7 +30,7 @@ class ReplicatedGroupSimulationTest {
         System.out.printf(
                 "%d seeds, %d coordinators, %d new assignments, %d commits%n",
                 SEEDS, coordinators, rebalances, commits);
-        // Else it has shown nothing.
+        // Check that the runs exercised enough events to be meaningful.
         assertThat(rebalances).isGreaterThan(3 * SEEDS);
         assertThat(coordinators).isGreaterThan(3 * SEEDS);
         assertThat(commits).isGreaterThan(50 * SEEDS);
@@ -38,7 +38,7 @@ class ReplicatedGroupSimulationTest {
 
     @ParameterizedTest
     @EnumSource(names = {"ANSWERS_BEFORE_COMMIT", "DOES_NOT_WAIT_FOR_OWNERS", "LETS_OFFSETS_GO_BACK"})
-    void aPlantedFlawIsFoundThereAsWell(Flaw flaw) {
+    void injectedBugIsDetected(Flaw flaw) {
         assertThat(LongStream.rangeClosed(1, 200).anyMatch(seed -> isBroken(seed, flaw)))
                 .isTrue();
     }

@@ -8,23 +8,34 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** What {@code GroupCoordinator} does around the real {@link GroupMachine}: nobody hears of a decision before it is committed. Who has it writes. */
+/**
+ * A model of {@code GroupCoordinator} around the real {@link GroupMachine}. It responds only after a decision is
+ * committed. The owning simulation writes the pending records.
+ */
 final class SimulatedCoordinator {
-    /** @param answer to be run when the facts, and all before them, are committed */
+    /**
+     * A decision that waits for its commit.
+     *
+     * @param respond run when these and all earlier records are committed
+     */
     record Decided(List<Fact> facts, Runnable answer) {}
 
-    /** After so long a deposed coordinator knows that it is, with the default settings of Raft. */
+    /** The time after which a deposed coordinator has noticed it, with the default Raft settings. */
     static final int DEPOSED_MILLIS_MAX = 4_500;
 
     final GroupMachine machine;
-    /** Not committed, in order. */
+    /** The uncommitted decisions, in order. */
     final ArrayDeque<Decided> pending = new ArrayDeque<>();
 
     private final Flaw flaw;
     private final LongSupplier clock;
     private Topics topics = Topics.NONE;
 
-    /** @param table what the log comes to; this one's from now on */
+    /**
+     * Creates a coordinator.
+     *
+     * @param table the state loaded from the log; this coordinator takes ownership of it
+     */
     SimulatedCoordinator(GroupTable table, LongSupplier clock, Flaw flaw) {
         this.flaw = flaw;
         this.clock = clock;
@@ -36,7 +47,7 @@ final class SimulatedCoordinator {
                 since);
     }
 
-    /** Some time has passed, and these are the topics now. */
+    /** Handles the passage of time and the current topics. */
     void tick(Topics now) {
         if (!now.hasSameAs(topics)) {
             topics = now;

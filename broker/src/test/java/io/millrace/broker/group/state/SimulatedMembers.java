@@ -18,20 +18,26 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 
 /**
- * The members of one group, which keep to the rules in {@code groups.proto} and to nothing else; they are paused, killed, and leave, and their network delays, loses and
- * repeats. Who coordinates them is the {@link Stage}'s affair.
+ * The simulated members of one group. They follow the rules in {@code groups.proto} and nothing more. Members are
+ * paused, are killed and leave, and their network delays, drops and duplicates messages. The {@link Stage} provides the
+ * coordinators.
  *
- * <p>Nobody acts on a partition beside somebody else; no committed offset goes back, or beyond what was handled; who begins with a partition begins where
- * its owners before have got, at least as far as they were told.
+ * <p>These invariants are checked:
+ *
+ * <ul>
+ *   <li>No two members process a partition at the same time.
+ *   <li>A committed offset never decreases, and never exceeds what was processed.
+ *   <li>A new owner starts at or after the last commit that was acknowledged to a previous owner.
+ * </ul>
  */
 final class SimulatedMembers {
-    /** Virtual time, in milliseconds, and the coordinators. */
+    /** The virtual clock, in milliseconds, and the coordinators. */
     interface Stage {
         long now();
 
         void after(long millis, Runnable what);
 
-        /** To whoever is taken for the coordinator, if anybody is. */
+        /** Delivers a command to the presumed coordinator, if there is one. */
         void deliver(GroupCommand command, Consumer<GroupReply> replyTo);
     }
 
@@ -45,7 +51,7 @@ final class SimulatedMembers {
     static final int SESSION = 6_000;
     private static final int REBALANCE = 5_000;
     private static final int HEARTBEAT = SESSION / 3;
-    /** After the faults, all is settled in this time. */
+    /** The time within which the group must be stable after the faults end. */
     static final int SETTLE = 20 * (SESSION + REBALANCE);
 
     private final Stage stage;
@@ -58,7 +64,7 @@ final class SimulatedMembers {
     private long topicIndex = 1;
 
     private final Map<PartitionKey, Long> committed = new HashMap<>();
-    /** Acknowledged to whoever committed. */
+    /** The highest offsets whose commit was acknowledged. */
     private final Map<PartitionKey, Long> promised = new HashMap<>();
 
     private final Map<PartitionKey, Long> handledTo = new HashMap<>();
@@ -85,12 +91,12 @@ final class SimulatedMembers {
         return new Topics.Topic(name, id, racks);
     }
 
-    /** Those that there are by now. */
+    /** Returns the current topics. */
     Topics topics() {
         return topics;
     }
 
-    /** The first members join, and from now on they come and go. */
+    /** Adds the first members and starts injecting faults. */
     void start() {
         for (int i = 0; i < 1 + random.nextInt(4); i++) {
             arrive();
@@ -98,7 +104,7 @@ final class SimulatedMembers {
         every(() -> 3_000 + random.nextInt(12_000), this::mischief);
     }
 
-    /** Nothing befalls members or their network any more. */
+    /** Stops injecting member and network faults. */
     void heal() {
         hostile = false;
         members.forEach(member -> member.pausedUntil = Math.min(member.pausedUntil, now()));
@@ -126,7 +132,7 @@ final class SimulatedMembers {
         return hostile && random.nextInt(100) < inHundred;
     }
 
-    // ------------------------------------------------------------------------------------------------------- mischief
+    // Fault injection.
 
     private void arrive() {
         SimulatedMember member = new SimulatedMember();
@@ -163,9 +169,9 @@ final class SimulatedMembers {
         return some.size() < atLeast ? Optional.empty() : Optional.of(some.get(random.nextInt(some.size())));
     }
 
-    // --------------------------------------------------------------------------------------------------------- network
+    // Network.
 
-    /** To the coordinator and back, if nothing happens on the way. */
+    /** Sends a command and delivers the response. Either may be dropped, delayed or duplicated. */
     private void send(GroupCommand command, Consumer<GroupReply> answer) {
         int times = chance(5) ? 2 : 1;
         for (int i = 0; i < times; i++) {
@@ -188,15 +194,15 @@ final class SimulatedMembers {
         return 1 + random.nextInt(hostile ? 300 : 20);
     }
 
-    // --------------------------------------------------------------------------------------------------------- members
+    // Members.
 
     private final class SimulatedMember {
         private static final long NOT_YET = -1;
 
         final Set<PartitionKey> assigned = new TreeSet<>();
-        /** What it still has to let go of, and until when it must have. */
+        /** The partitions being revoked, each with its deadline. */
         final Map<PartitionKey, Long> lettingGo = new HashMap<>();
-        /** Where it is in each; NOT_YET while it asks. */
+        /** The position in each partition, or UNKNOWN while the committed offset is being fetched. */
         final Map<PartitionKey, Long> positions = new HashMap<>();
 
         boolean alive = true;
@@ -204,7 +210,7 @@ final class SimulatedMembers {
         String id = "";
         long epoch;
         boolean joined;
-        /** When the last heartbeat was sent that was answered. */
+        /** The send time of the last heartbeat that got a response. */
         long heardOf;
 
         long lastSent;
@@ -229,7 +235,7 @@ final class SimulatedMembers {
             return alive && now() >= pausedUntil;
         }
 
-        /** Rule 3. */
+        /** Implements rule 3 of {@code groups.proto}. */
         boolean isHeard() {
             return flaw == Flaw.MEMBER_NEVER_STOPS || now() < heardOf + SESSION;
         }
@@ -264,7 +270,7 @@ final class SimulatedMembers {
                     if (actsOn(partition)) {
                         commit(partition);
                     }
-                    if (!chance(30)) { // else it is slow
+                    if (!chance(30)) { // otherwise the member is slow to revoke
                         lettingGo.remove(partition);
                         positions.remove(partition);
                         letGo = true;
@@ -344,7 +350,7 @@ final class SimulatedMembers {
                 if (isNews) {
                     rebalances++;
                     epoch = assignment.memberEpoch();
-                    take(new TreeSet<>(assignment.assignment()), sent); // with the same order in each run
+                    take(new TreeSet<>(assignment.assignment()), sent); // sorted, so that runs are deterministic
                 }
                 if (hadStopped) {
                     lettingGo.keySet().forEach(positions::remove);
@@ -374,7 +380,8 @@ final class SimulatedMembers {
             }
             for (PartitionKey partition : assignment) {
                 if (assigned.add(partition)) {
-                    // It may be on the way out still: then what is under way is over, and it begins anew.
+                    // The partition may still be in revocation. That ends here, and the member fetches its position
+                    // again.
                     lettingGo.remove(partition);
                     positions.put(partition, NOT_YET);
                     askWhereToBegin(partition, id, epoch);
@@ -400,7 +407,7 @@ final class SimulatedMembers {
                             .orElse(0);
                     if (offset < before) {
                         throw new Broken(
-                                id + " begins " + partition + " at " + offset + ", and " + before + " was committed");
+                                id + " starts " + partition + " at " + offset + ", but " + before + " was committed");
                     }
                     positions.put(partition, offset);
                     handledTo.merge(partition, offset, Math::max);
@@ -418,23 +425,23 @@ final class SimulatedMembers {
         }
     }
 
-    // --------------------------------------------------------------------------------------------------------- checks
+    // Invariant checks.
 
-    /** To be told each fact once, in the order of the log. */
+    /** Checks a committed record. Must be called once for each record, in log order. */
     void committed(Fact fact) {
         if (fact instanceof Fact.OffsetIs is) {
             commits++;
             long offset = is.committed().offset();
             if (offset < committed.getOrDefault(is.partition(), 0L)) {
-                throw new Broken("the committed offset of " + is.partition() + " goes back to " + offset);
+                throw new Broken("the committed offset of " + is.partition() + " decreased to " + offset);
             } else if (offset > handledTo.getOrDefault(is.partition(), 0L)) {
-                throw new Broken(is.partition() + " is committed to " + offset + ", and nobody has handled that");
+                throw new Broken(is.partition() + " is committed at " + offset + ", which no member has processed");
             }
             committed.put(is.partition(), offset);
         }
     }
 
-    /** To be called after each event. */
+    /** Checks that no partition has two active owners. Must be called after each event. */
     void checkOwners() {
         Map<PartitionKey, String> acting = new HashMap<>();
         for (SimulatedMember member : members) {
@@ -444,7 +451,7 @@ final class SimulatedMembers {
                         String other = acting.put(partition, member.id);
                         if (other != null) {
                             throw new Broken(
-                                    "at " + now() + " " + partition + " belongs to " + other + " and " + member.id);
+                                    "at " + now() + ", " + partition + " is processed by both " + other + " and " + member.id);
                         }
                     }
                 }
@@ -452,11 +459,11 @@ final class SimulatedMembers {
         }
     }
 
-    /** Why the group is not at rest, with each partition read by somebody; empty if it is. */
+    /** Returns why the group is not yet stable with every partition being read, or empty if it is. */
     Optional<String> unrest(GroupTable table) {
         Optional<Group> group = table.group(GROUP);
         if (group.filter(known -> known.state() == GroupReply.State.STABLE).isEmpty()) {
-            return Optional.of("not settled: " + group);
+            return Optional.of("not stable: " + group);
         }
         SortedMap<PartitionKey, String> acting = new TreeMap<>();
         for (SimulatedMember member : members) {
@@ -464,6 +471,6 @@ final class SimulatedMembers {
         }
         return acting.keySet().equals(new HashSet<>(partitions))
                 ? Optional.empty()
-                : Optional.of("of " + partitions + " only " + acting + " are being read; " + group);
+                : Optional.of("only " + acting + " of " + partitions + " are being read; " + group);
     }
 }

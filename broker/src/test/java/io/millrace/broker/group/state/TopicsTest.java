@@ -22,7 +22,7 @@ class TopicsTest {
     }
 
     @Test
-    void eachPartitionIsInTheRacksOfItsReplicasAndInternalTopicsAreNobodys() {
+    void partitionsHaveRacksOfReplicasAndInternalTopicsAreExcluded() {
         TreeMap<Integer, BrokerRegistration> brokers = new TreeMap<>();
         brokers.put(1, broker(1, Optional.of("a")));
         brokers.put(2, broker(2, Optional.of("b")));

@@ -28,7 +28,7 @@ import io.millrace.protocol.v1.PartitionState;
 import io.millrace.protocol.v1.Reassignment;
 import io.millrace.protocol.v1.RebalanceLeadersResponse;
 import io.millrace.protocol.v1.RebalanceReplicasResponse;
-import io.millrace.protocol.v1.ReplicaShare;
+import io.millrace.protocol.v1.ReplicaLoad;
 import io.millrace.protocol.v1.Topic;
 import io.millrace.protocol.v1.TopicPartitions;
 import java.time.Instant;
@@ -101,14 +101,14 @@ final class AdminResponses {
                 Optional.of(state.getRack()).filter(rack -> !rack.isEmpty()),
                 state.getReplicas(),
                 state.getLeaders(),
-                state.getMoving(),
-                state.getVotesOnMetadata(),
-                state.getWaitsFor());
+                state.getReassigning(),
+                state.getMetadataVoter(),
+                state.getBlockedReason());
     }
 
     static BrokerConfig brokerConfig(DescribeBrokerConfigResponse response) {
         Map<OptionalInt, NavigableMap<String, String>> overrides = new LinkedHashMap<>();
-        response.getGivenList()
+        response.getOverridesList()
                 .forEach(entry -> overrides.put(
                         entry.hasBrokerId() ? OptionalInt.of(entry.getBrokerId()) : OptionalInt.empty(),
                         new TreeMap<>(entry.getSettingsMap())));
@@ -119,7 +119,7 @@ final class AdminResponses {
     }
 
     private static BrokerConfig.Setting setting(BrokerSetting setting) {
-        return new BrokerConfig.Setting(setting.getKey(), setting.getValue(), setting.getOrigin().name(), setting.getWhere(), setting.getLive());
+        return new BrokerConfig.Setting(setting.getKey(), setting.getValue(), setting.getOrigin().name(), setting.getLocation(), setting.getLive());
     }
 
     static BrokerHealth health(GetHealthResponse response) {
@@ -142,7 +142,7 @@ final class AdminResponses {
                 status(problem.getSeverity()),
                 problem.getCount(),
                 Instant.ofEpochMilli(problem.getSinceMillis()),
-                problem.getWhatToDo(),
+                problem.getRemedy(),
                 problem.getAffectedList().stream()
                         .map(entry -> new BrokerHealth.Affected(
                                 entry.getSubject(), entry.getDetail(), Instant.ofEpochMilli(entry.getSinceMillis())))
@@ -191,24 +191,24 @@ final class AdminResponses {
         return new ReplicaPlan(
                 response.getMovesList().stream().map(AdminResponses::plannedReassignment).toList(),
                 response.getBrokersList().stream().map(AdminResponses::brokerLoad).toList(),
-                response.getAdvised(),
-                response.getUnderWay());
+                response.getRecommended(),
+                response.getInProgress());
     }
 
-    private static ReplicaPlan.BrokerShare brokerLoad(ReplicaShare load) {
+    private static ReplicaPlan.BrokerShare brokerLoad(ReplicaLoad load) {
         return new ReplicaPlan.BrokerShare(load.getBrokerId(), replicaLoad(load.getBefore()), replicaLoad(load.getAfter()));
     }
 
-    private static ReplicaPlan.Held replicaLoad(ReplicaShare.Held load) {
+    private static ReplicaPlan.Held replicaLoad(ReplicaLoad.Totals load) {
         return new ReplicaPlan.Held(
                 load.getReplicas(),
                 load.getPreferredLeaders(),
                 load.getBytesInPerSecond(),
                 load.getSizeBytes(),
-                load.getCarried());
+                load.getRelativeLoad());
     }
 
-    static MovePlan reassignmentPlan(io.millrace.protocol.v1.MovePlan plan) {
+    static MovePlan reassignmentPlan(io.millrace.protocol.v1.ReassignmentPlan plan) {
         return new MovePlan(
                 plan.getMovesList().stream().map(AdminResponses::plannedReassignment).toList(),
                 plan.getBrokersList().stream().map(AdminResponses::brokerLoad).toList(),
@@ -228,9 +228,9 @@ final class AdminResponses {
                 switch (reassignment.getCause()) {
                     case REQUESTED -> PartitionReassignment.Cause.REQUESTED;
                     case DRAIN -> PartitionReassignment.Cause.DRAIN;
-                    case LOSS -> PartitionReassignment.Cause.LOSS;
+                    case BROKER_LOST -> PartitionReassignment.Cause.BROKER_LOST;
                     case BALANCE -> PartitionReassignment.Cause.BALANCE;
-                    case GROWTH -> PartitionReassignment.Cause.GROWTH;
+                    case CLUSTER_GROWTH -> PartitionReassignment.Cause.CLUSTER_GROWTH;
                     default -> PartitionReassignment.Cause.OTHER;
                 };
         return new PartitionReassignment(
@@ -238,7 +238,7 @@ final class AdminResponses {
                 reassignment.getReplicasList(),
                 reassignment.getTargetList(),
                 cause,
-                reassignment.getWaitsFor());
+                reassignment.getBlockedReason());
     }
 
     static GroupDescription group(DescribeGroupResponse response) {
@@ -250,11 +250,11 @@ final class AdminResponses {
                 response.getMembersList().stream()
                         .map(member -> new GroupDescription.MemberDescription(
                                 member.getMemberId(),
-                                member.getMembership().getInstanceId(),
-                                member.getMembership().getRack(),
+                                member.getSubscription().getInstanceId(),
+                                member.getSubscription().getRack(),
                                 partitions(member.getAssignmentList()),
                                 partitions(member.getRevokingList()),
-                                member.getAway()))
+                                member.getTemporarilyLeft()))
                         .toList(),
                 response.getPartitionsList().stream()
                         .map(partition -> new GroupDescription.PartitionOfGroup(

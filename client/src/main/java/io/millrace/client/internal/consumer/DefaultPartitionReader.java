@@ -13,8 +13,8 @@ import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.StoredRecord;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
-import io.millrace.protocol.v1.GetOffsetsRequest;
-import io.millrace.protocol.v1.GetOffsetsResponse;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ReadFrom;
 import java.time.Duration;
@@ -54,13 +54,13 @@ public final class DefaultPartitionReader implements PartitionReader {
                         : OptionalLong.empty());
     }
 
-    CompletableFuture<GetOffsetsResponse> listOffsets(OptionalLong timestampMillis) {
-        GetOffsetsRequest.Builder request =
-                GetOffsetsRequest.newBuilder().setTopic(partition.topic()).setPartition(partition.partition());
+    CompletableFuture<ListOffsetsResponse> listOffsets(OptionalLong timestampMillis) {
+        ListOffsetsRequest.Builder request =
+                ListOffsetsRequest.newBuilder().setTopic(partition.topic()).setPartition(partition.partition());
         timestampMillis.ifPresent(request::setTimestampMillis);
         return call(
                 (connections, address, message, limit) ->
-                        connections.call(address, MessageServiceGrpc.getGetOffsetsMethod(), message, limit),
+                        connections.call(address, MessageServiceGrpc.getListOffsetsMethod(), message, limit),
                 request.build(),
                 leader(),
                 Duration.ZERO);

@@ -15,7 +15,10 @@ import java.util.Iterator;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What one fetch brought of one partition, decoded record by record as it is taken: one batch at a time is decompressed. */
+/**
+ * The batches that one fetch returned for one partition. Records are decoded lazily, and only one batch is decompressed
+ * at a time.
+ */
 final class FetchedBatches {
     private final TopicPartition partition;
     private final long fromOffset;
@@ -26,10 +29,10 @@ final class FetchedBatches {
     private long nextOffset;
 
     /**
-     * Nothing is decoded yet.
+     * Reads the batch headers without decoding any records.
      *
-     * @param fromOffset the first record that is wanted: a batch is never cut, so the first one may begin before it
-     * @throws MillraceException CORRUPT_BATCH, if these are no batches
+     * @param fromOffset the first offset to return; brokers return whole batches, so the first batch may start earlier
+     * @throws MillraceException CORRUPT_BATCH if the bytes are not valid batches
      */
     FetchedBatches(TopicPartition partition, long fromOffset, ByteString encoded) {
         this.partition = partition;
@@ -49,25 +52,25 @@ final class FetchedBatches {
         this.endOffset = end;
     }
 
-    /** As they were written. */
+    /** Returns the size of the batches as stored, before decompression. */
     int sizeBytes() {
         return sizeBytes;
     }
 
-    /** The offset after the last of all, by the headers of the batches. */
+    /** Returns the offset after the last record, according to the batch headers. */
     long endOffset() {
         return endOffset;
     }
 
-    /** The offset after what was taken. */
+    /** Returns the offset after the last record that was returned. */
     long nextOffset() {
         return nextOffset;
     }
 
     /**
-     * The next record, or null when there are no more.
+     * Returns the next record, or null if there are no more.
      *
-     * @throws MillraceException CORRUPT_BATCH, if it is not what was written; COMPRESSION_UNAVAILABLE, if its codec
+     * @throws MillraceException CORRUPT_BATCH if a batch fails validation, or COMPRESSION_UNAVAILABLE if its codec
      *     cannot be loaded
      */
     @Nullable RecordCursor next() {
@@ -99,7 +102,7 @@ final class FetchedBatches {
     private MillraceException corrupt(CorruptRecordBatchException e) {
         return new MillraceException(
                 FailureReason.CORRUPT_BATCH,
-                "what came from " + partition + " at offset " + nextOffset + " is damaged: " + e.getMessage(),
+                "corrupt batch in " + partition + " at offset " + nextOffset + ": " + e.getMessage(),
                 Map.of("topic", partition.topic(), "partition", Integer.toString(partition.partition())),
                 false,
                 null,

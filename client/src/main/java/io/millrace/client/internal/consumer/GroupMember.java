@@ -314,7 +314,7 @@ final class GroupMember {
         Futures.then(
                 requests.heartbeat(request, longPoll, grace).whenComplete((response, thrown) -> finished.complete(true)),
                 response -> onHeartbeatResponse(
-                        sequence, member, request.hasMembership() ? subscription : null, response, sentNanos),
+                        sequence, member, request.hasSubscription() ? subscription : null, response, sentNanos),
                 error -> onHeartbeatError(sequence, member, subscription, error));
     }
 

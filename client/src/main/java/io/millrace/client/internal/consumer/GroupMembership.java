@@ -7,24 +7,27 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * What a member of a group may do and has to tell, by the rules in {@code groups.proto}. It is given an assignment, acts on the
- * partitions that it has begun with, and lets go of those that are in it no more, before others may begin with these.
+ * The assignment state of one group member, following the rules in {@code groups.proto}. The member receives an
+ * assignment and activates its partitions. It must release a partition that is no longer assigned before another member
+ * can activate it.
  */
 final class GroupMembership {
-    /** A partition of a topic, told apart from one of an earlier topic of the same name. */
+    /**
+     * A partition, qualified by its topic id to distinguish it from a partition of a deleted topic of the same name.
+     */
     record Owned(long topicId, TopicPartition partition) {}
 
     private final String memberId;
     private long epoch;
     private Set<Owned> assignment = Set.of();
-    /** Begun, and not let go of. */
+    /** The partitions that were activated and not yet released. */
     private final Set<Owned> acting = new LinkedHashSet<>();
-    /** Of these, those that are on their way out. */
+    /** The active partitions that are being revoked. */
     private final Set<Owned> leaving = new HashSet<>();
-    /** Of these, those that the application is done with: only their last commits are not. */
+    /** The revoking partitions that the application has finished with. Only their final commits are outstanding. */
     private final Set<Owned> revoked = new HashSet<>();
 
-    /** @param memberId unlike any other, for one membership only */
+    /** @param memberId a unique id that is used for this membership only */
     GroupMembership(String memberId) {
         this.memberId = memberId;
     }
@@ -33,26 +36,29 @@ final class GroupMembership {
         return memberId;
     }
 
-    /** Of the last answer; 0 before the first. */
+    /** Returns the epoch of the latest heartbeat response, or 0 before the first. */
     long epoch() {
         return epoch;
     }
 
     /**
-     * What an answer says.
+     * Applies a heartbeat response.
      *
-     * @return whether it is news: another assignment
+     * @return whether the response has a newer epoch, and therefore a new assignment
      */
     boolean answered(long newEpoch, Set<Owned> newAssignment) {
         if (newEpoch <= epoch) {
-            return false; // the same, or one that was overtaken
+            return false; // duplicate or stale response
         }
         epoch = newEpoch;
         assignment = Set.copyOf(newAssignment);
         return true;
     }
 
-    /** What it is to begin with: all that is new, and of which it does not still act on a namesake. */
+    /**
+     * Returns the assigned partitions that can be activated. A partition must wait while one with the same topic name
+     * and number is still active.
+     */
     Set<Owned> toBegin() {
         Set<TopicPartition> names = acting.stream().map(Owned::partition).collect(Collectors.toSet());
         return assignment.stream()
@@ -60,20 +66,26 @@ final class GroupMembership {
                 .collect(Collectors.toSet());
     }
 
-    /** What the application is to let go of, also if it is given back before that is done: then it is begun with anew. */
+    /**
+     * Returns the partitions that the application must give up. A partition that is reassigned to this member in the
+     * meantime is still revoked, and then activated again.
+     */
     Set<Owned> toLetGo() {
         acting.stream().filter(owned -> !assignment.contains(owned)).forEach(leaving::add);
         return notRevoked(leaving);
     }
 
-    /** The application is done with these. Returns those that are still to be {@link #letGo}. */
+    /**
+     * Records that the application has finished with the given partitions. Returns those that still need a
+     * {@link #release}.
+     */
     Set<Owned> revoke(Set<Owned> partitions) {
         Set<Owned> left = partitions.stream().filter(leaving::contains).collect(Collectors.toSet());
         revoked.addAll(left);
         return left;
     }
 
-    /** What the application takes for its own. */
+    /** Returns the partitions that the application considers its own. */
     Set<Owned> held() {
         return notRevoked(acting);
     }
@@ -82,24 +94,24 @@ final class GroupMembership {
         return partitions.stream().filter(owned -> !revoked.contains(owned)).collect(Collectors.toSet());
     }
 
-    /** What it acts on. */
+    /** Returns the active partitions. */
     Set<Owned> acting() {
         return Set.copyOf(acting);
     }
 
-    /** Acts on this one from now on, if it is still to. */
+    /** Activates the partition if it is still due to be activated, and returns whether it did. */
     boolean begin(Owned owned) {
         return toBegin().contains(owned) && acting.add(owned);
     }
 
-    /** Does not act on these any more. */
+    /** Releases the given partitions, so that they are no longer active. */
     void letGo(Set<Owned> partitions) {
         acting.removeAll(partitions);
         leaving.removeAll(partitions);
         revoked.removeAll(partitions);
     }
 
-    /** All that it acts on, or may begin to act on: within one epoch that never grows (rule 1). */
+    /** Returns all partitions that are active or may become active. This set never grows within an epoch (rule 1). */
     Set<Owned> owned() {
         Set<Owned> all = new LinkedHashSet<>(assignment);
         all.addAll(acting);

@@ -23,23 +23,26 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a consumer reads as a member of a group: brings what the group decides to its partitions and its listener, and commits. All but
- * the commits that the application makes is called by the thread that reads, so that a partition never goes while its records are handed out.
+ * The group side of a consumer. It applies assignment changes to the consumer's partitions, calls the rebalance
+ * listener and commits offsets.
+ *
+ * <p>Except for the application's own commits, all methods run on the polling thread. A partition is therefore never
+ * revoked while its records are being returned.
  */
 final class GroupReading {
-    /** A commit waits for earlier ones for as long as so many may take: else there would be more and more of them. */
+    /** How many commit timeouts a commit may wait for earlier commits. Queued commits would otherwise pile up. */
     private static final int EARLIER_COMMITS_MAX = 2;
 
-    /** So long a thread that was interrupted still waits for what is usually there at once. */
+    /** How long an interrupted thread still waits for an operation that normally completes immediately. */
     private static final Duration HURRY = Duration.ofSeconds(1);
 
     private static final long FOR_EVER_NANOS = TimeUnit.DAYS.toNanos(365);
 
-    /** The consumer's. */
+    /** The consumer's set of fetched partitions. */
     interface Partitions {
         void begin(TopicPartition partition, StartPosition start);
 
-        /** Nothing more of it is handed out. */
+        /** Stops returning records of the partition. */
         void end(TopicPartition partition);
     }
 
@@ -50,16 +53,22 @@ final class GroupReading {
     private final Partitions partitions;
     private final Duration autoCommit;
     private volatile boolean subscribed;
-    /** By this consumer itself, as far as it knows. */
+    /** The offsets that this consumer knows it has committed. */
     private final Map<TopicPartition, Long> committed = new ConcurrentHashMap<>();
 
-    /** Where the application went elsewhere, perhaps back, and nothing was committed since; with a mark of that time. */
+    /**
+     * The partitions with a seek, possibly backwards, since their last commit. The value is a token that identifies the
+     * seek.
+     */
     private final Map<TopicPartition, Object> sought = new ConcurrentHashMap<>();
 
-    /** Whose logs have lost their end, with where it had been before: until commits are beyond that, they may go back. */
+    /**
+     * The partitions whose log was truncated, with the position before the truncation. Commits may rewind until one
+     * passes that position.
+     */
     private final Map<TopicPartition, Long> shortened = new ConcurrentHashMap<>();
 
-    /** Ends when all that were begun have. */
+    /** Completes when all commits started so far have completed. */
     private CompletableFuture<?> begunCommits = CompletableFuture.completedFuture(true);
 
     private CompletableFuture<?> lastCommitBack = begunCommits;
@@ -91,30 +100,30 @@ final class GroupReading {
         member.subscribe(what);
     }
 
-    /** The application has heard of the {@link #failure}. */
+    /** Records that the {@link #failure} was reported to the application. */
     void failureTold() {
         member.onFailureReported();
     }
 
-    /** The application asks for records. */
+    /** Records that the application has polled. */
     void polled() {
         member.onPoll();
     }
 
-    /** Whether nothing may be handed out just now. */
+    /** Returns whether records must be withheld for now. */
     boolean isSuspended() {
         return subscribed && member.isSuspended();
     }
 
-    /** What keeps it from taking part; null if nothing does. */
+    /** Returns the error that keeps the consumer from participating in the group, or null. */
     @Nullable MillraceException failure() {
         return subscribed ? member.failure() : null;
     }
 
     /**
-     * What the group has decided meanwhile. It waits for no broker, so partitions that stay do not pause.
+     * Applies pending assignment changes. It never waits for a broker, so retained partitions do not pause.
      *
-     * @throws MillraceException once, if it has refused another subscription
+     * @throws MillraceException once, if the group coordinator rejected a subscription change
      */
     void takeUp() {
         takeUpLoss();
@@ -127,7 +136,7 @@ final class GroupReading {
         }
     }
 
-    /** Returns the partitions that were lost. */
+    /** Handles lost partitions and returns them. */
     private Set<TopicPartition> takeUpLoss() {
         Set<TopicPartition> lost = member.takeLost();
         lose(lost);
@@ -142,13 +151,16 @@ final class GroupReading {
         shortened.remove(partition);
     }
 
-    /** The application reads these no more, which it had assigned itself. */
+    /** Drops manually assigned partitions that the application no longer reads. */
     void drop(Set<TopicPartition> dropped) {
         var unused = commitLast(dropped);
         dropped.forEach(this::forget);
     }
 
-    /** Of what is to be let go of nothing more is handed out; it goes when all that was handed out is handled. */
+    /**
+     * Stops returning records of revoked partitions, and releases each of them once all its returned records are
+     * handled.
+     */
     private void letGo() {
         Set<GroupMembership.Owned> handledAll = new HashSet<>();
         Set<GroupMembership.Owned> late = new HashSet<>();
@@ -165,10 +177,10 @@ final class GroupReading {
             }
         }
         if (!late.isEmpty()) {
-            // Rule 4: others have them by now. What workers have not begun with, they leave.
+            // Rule 4: other members own these partitions by now. Workers skip the records that they have not started.
             try {
                 lose(names(late));
-            } finally { // its listener may throw: here, and below
+            } finally { // the listener may throw, here and below
                 member.releaseAfter(CompletableFuture.completedFuture(true), late);
             }
         }
@@ -176,7 +188,7 @@ final class GroupReading {
             try {
                 revoke(names(handledAll));
             } finally {
-                // The listener's commits too: without them the next owner would handle some records again.
+                // Wait for the listener's commits too. Otherwise the next owner would handle some records again.
                 member.releaseAfter(begunCommits(), handledAll);
             }
         }
@@ -202,7 +214,7 @@ final class GroupReading {
         }
     }
 
-    /** What is handled of these, if commits are automatic. */
+    /** Commits the handled offsets of the given partitions if auto-commit is enabled. */
     private CompletableFuture<Boolean> commitLast(Set<TopicPartition> ending) {
         synchronized (handled) {
             Map<TopicPartition, Long> last = uncommitted();
@@ -231,7 +243,7 @@ final class GroupReading {
         }
     }
 
-    /** Commits what is handled, if that is automatic, and leaves. What it reads ends. */
+    /** Stops reading, commits the handled offsets if auto-commit is enabled, and leaves the group. */
     void leave(Set<TopicPartition> assigned) {
         if (!subscribed) {
             var unused = commitLast(assigned);
@@ -241,20 +253,24 @@ final class GroupReading {
         assigned.forEach(partitions::end);
         try {
             Set<TopicPartition> lost = takeUpLoss();
-            Set<TopicPartition> last = new HashSet<>(names(member.activePartitions())); // also what is on its way out
+            // includes partitions that are being revoked
+            Set<TopicPartition> last = new HashSet<>(names(member.activePartitions()));
             last.addAll(assigned);
             last.removeAll(lost);
             if (!last.isEmpty()) {
                 revoke(last);
             }
-        } finally { // its listener may throw
-            await(begunCommits(), member.commitTimeout()); // they need the membership
-            await(member.leave(), member.commitTimeout()); // else its session will end by itself
+        } finally { // the listener may throw
+            await(begunCommits(), member.commitTimeout()); // commits require the membership
+            await(member.leave(), member.commitTimeout()); // if this fails, the session expires
             subscribed = false;
         }
     }
 
-    /** Until it has succeeded or failed, or the time is over. If interrupted, it waits a moment longer: other members depend on what is sent. */
+    /**
+     * Waits until the future completes or the timeout expires. If interrupted, it waits briefly longer, because other
+     * members depend on the request being sent.
+     */
     private static void await(CompletableFuture<?> done, Duration patience) {
         try {
             awaitOrFail(done, patience);
@@ -262,7 +278,7 @@ final class GroupReading {
             try {
                 awaitOrFail(done, HURRY);
             } catch (InterruptedException again) {
-                // Twice is meant.
+                // Stop waiting after a second interrupt.
             }
             Thread.currentThread().interrupt();
         }
@@ -272,7 +288,7 @@ final class GroupReading {
         try {
             done.get(patience.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            // The consumer goes on, or ends, all the same.
+            // The consumer continues, or closes, regardless of the outcome.
         }
     }
 
@@ -282,7 +298,7 @@ final class GroupReading {
         return !autoCommit.isZero();
     }
 
-    /** From one automatic commit to the next. */
+    /** Returns the auto-commit interval in nanoseconds. */
     long commitNanos() {
         return autoCommit.isZero() ? FOR_EVER_NANOS : autoCommit.toNanos();
     }
@@ -297,7 +313,7 @@ final class GroupReading {
             Map<TopicPartition, Long> due = uncommitted();
             if (!due.isEmpty()) {
                 committing = true;
-                // Tried once: a partition without a leader must not hold up the next commit of the others.
+                // No retries: a leaderless partition must not delay the next commit of the other partitions.
                 Futures.then(
                         commit(HandledOffsets.withoutMetadata(due), false),
                         done -> committing = false,
@@ -312,22 +328,25 @@ final class GroupReading {
         return due;
     }
 
-    /** The application goes elsewhere: what is committed next counts, also if it is less than before. */
+    /** Records a seek. The next commit of the partition may then rewind its committed offset. */
     void sought(TopicPartition partition) {
         sought.put(partition, new Object());
     }
 
-    /** Its log has lost its end, in which this offset was. */
+    /** Records that the partition's log was truncated to before the given offset. */
     void wentBackFrom(TopicPartition partition, long offset) {
         shortened.merge(partition, offset, Math::max);
     }
 
-    /** Succeeds with true; tries for as long as a call may take. */
+    /** Commits the offsets, retrying until the call times out. The future completes with true. */
     CompletableFuture<Boolean> commit(Map<TopicPartition, OffsetAndMetadata> offsets) {
         return commit(offsets, true);
     }
 
-    /** One that may go back is made alone: else it might undo a later one, or be undone by an earlier. */
+    /**
+     * Commits the offsets. A commit that may rewind never overlaps with another commit, because it could undo a later
+     * one or be undone by an earlier one.
+     */
     private synchronized CompletableFuture<Boolean> commit(
             Map<TopicPartition, OffsetAndMetadata> offsets, boolean persists) {
         Map<TopicPartition, Object> back = new HashMap<>(sought);
@@ -360,8 +379,8 @@ final class GroupReading {
 
     private MillraceException notInTime() {
         return new MillraceException(
-                FailureReason.DEADLINE_PASSED,
-                "not committed: earlier commits took too long",
+                FailureReason.REQUEST_TIMED_OUT,
+                "offsets were not committed: timed out waiting for earlier commits",
                 Map.of("group", member.settings().group()));
     }
 

@@ -20,7 +20,7 @@ import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.HeartbeatRequest;
 import io.millrace.protocol.v1.HeartbeatResponse;
 import io.millrace.protocol.v1.LeaveGroupRequest;
-import io.millrace.protocol.v1.Membership;
+import io.millrace.protocol.v1.MemberSubscription;
 import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.TopicPartitions;
 import java.time.Duration;
@@ -90,7 +90,7 @@ final class GroupRequests {
                 .addAllOwned(byTopic(member.owned()))
                 .setMaxWaitMillis((int) longPoll.toMillis());
         if (subscription != null) {
-            request.setMembership(Membership.newBuilder()
+            request.setSubscription(MemberSubscription.newBuilder()
                     .addAllTopics(subscription.topics())
                     .setPattern(subscription.pattern())
                     .setInstanceId(settings.instanceId())
@@ -190,7 +190,7 @@ final class GroupRequests {
                 .setMetadata(offset.metadata())
                 .build()));
         CommitOffsetsRequest.Builder template =
-                CommitOffsetsRequest.newBuilder().setGroup(settings.group()).setAllowBack(allowRewind);
+                CommitOffsetsRequest.newBuilder().setGroup(settings.group()).setAllowRewind(allowRewind);
         if (!committer.memberId().isEmpty()) {
             template.setMemberId(committer.memberId()).setMemberEpoch(committer.epoch());
         }
@@ -254,7 +254,7 @@ final class GroupRequests {
         LeaveGroupRequest request = LeaveGroupRequest.newBuilder()
                 .setGroup(settings.group())
                 .setMemberId(memberId)
-                .setKeepPlace(retainAssignment)
+                .setRetainAssignment(retainAssignment)
                 .build();
         return call(GroupServiceGrpc.getLeaveGroupMethod(), request).thenApply(response -> true);
     }

@@ -12,28 +12,34 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * How far each partition has been handled, although its records may be done in another order than they were begun in. Who goes elsewhere in a partition may meet
- * the same offsets again: so a record is known by its object.
+ * A tracker of the offset up to which each partition has been handled, given that records can finish out of order.
+ * After a seek the same offsets can occur again, so records are compared by identity.
  *
- * <p>Where a partition goes on is known here and by its {@link PartitionFeed}. Whoever changes one or reads both holds this object's monitor meanwhile: else a
- * commit might name a place that the application has just left.
+ * <p>Both this tracker and the {@link PartitionFetcher} hold a partition's position. Code that changes either or reads
+ * both must hold this object's monitor. Otherwise a commit could use a position from before a seek.
  */
 final class HandledOffsets {
     private static final class Progress {
-        /** Nobody has said where it goes on. */
+        /** Marks a position that is not known yet. */
         static final long UNKNOWN = -1;
 
         final TreeMap<Long, ConsumerRecord> open = new TreeMap<>();
-        /** Offsets of open records whose handlers have already reported them as handled. */
+        /** The offsets of in-progress records that their handlers have already reported as handled. */
         final Set<Long> reported = new HashSet<>();
-        /** Begun before the application went elsewhere: still being handled, and nobody waits for it. */
+        /**
+         * Records that started before a seek. They are still being handled, but no longer affect the committable
+         * offset.
+         */
         final Set<ConsumerRecord> abandoned = Collections.newSetFromMap(new IdentityHashMap<>());
 
         long next = UNKNOWN;
-        /** Somebody has asked whether it is open, and heard yes. */
+        /**
+         * Whether {@code hasInProgress} has returned true for this partition, so that a caller is waiting for it to
+         * drain.
+         */
         boolean awaited;
 
-        /** Nothing before it is open. */
+        /** Returns the offset before which every record is handled. */
         long handled() {
             return open.isEmpty() ? next : open.firstKey();
         }
@@ -42,7 +48,7 @@ final class HandledOffsets {
             return !open.isEmpty() || !abandoned.isEmpty();
         }
 
-        /** Whether it is open, and not one from before with the same offset. */
+        /** Returns whether this exact record is in progress, as opposed to an earlier one with the same offset. */
         @SuppressWarnings("ReferenceEquality")
         boolean has(ConsumerRecord record) {
             return open.get(record.offset()) == record;
@@ -52,7 +58,10 @@ final class HandledOffsets {
     private final Map<TopicPartition, Progress> partitions = new HashMap<>();
     private long doneCount;
 
-    /** What comes is from here on, unless something is open: also if what was to come is gone by now, and reading goes on elsewhere. */
+    /**
+     * Sets the position unless records are in progress. This also covers an offset reset after the expected records
+     * were deleted.
+     */
     synchronized void starts(TopicPartition partition, long offset) {
         Progress progress = partitions.computeIfAbsent(partition, p -> new Progress());
         if (progress.open.isEmpty()) {
@@ -60,7 +69,7 @@ final class HandledOffsets {
         }
     }
 
-    /** The application goes elsewhere. */
+    /** Records a seek, which abandons the partition's in-progress records. */
     synchronized void sought(TopicPartition partition) {
         Progress progress = partitions.get(partition);
         if (progress != null) {
@@ -71,14 +80,14 @@ final class HandledOffsets {
         }
     }
 
-    /** In the order of the offsets. */
+    /** Marks a record as in progress. Must be called in offset order. */
     synchronized void began(ConsumerRecord record) {
         Progress progress = partitions.computeIfAbsent(record.partition(), p -> new Progress());
         progress.open.put(record.offset(), record);
         progress.next = record.offset() + 1;
     }
 
-    /** It was the last to begin, and has not after all. */
+    /** Undoes the latest {@link #start}, for a record that could not be started after all. */
     synchronized void notBegun(ConsumerRecord record) {
         Progress progress = partitions.get(record.partition());
         if (progress != null && progress.has(record)) {
@@ -87,7 +96,10 @@ final class HandledOffsets {
         }
     }
 
-    /** Returns whether that was the last one for which {@link #isOpen} has said yes. */
+    /**
+     * Marks a record as handled. Returns whether that drained a partition for which {@link #hasInProgress} returned
+     * true.
+     */
     synchronized boolean done(ConsumerRecord record) {
         doneCount++;
         Progress progress = partitions.get(record.partition());
@@ -101,13 +113,16 @@ final class HandledOffsets {
         return progress.awaited && !progress.isOpen();
     }
 
-    /** Whether it was begun, and counts. */
+    /** Returns whether the record is in progress and was not abandoned. */
     synchronized boolean isAwaited(ConsumerRecord record) {
         Progress progress = partitions.get(record.partition());
         return progress != null && progress.has(record);
     }
 
-    /** What the handler of this record may commit: never past an open record whose own handler has not reported it as handled. */
+    /**
+     * Returns the offset that the handler of this record may commit. It never passes an in-progress record whose own
+     * handler has not reported it as handled.
+     */
     synchronized long through(ConsumerRecord record) {
         Progress progress = partitions.get(record.partition());
         if (progress == null) {
@@ -124,7 +139,7 @@ final class HandledOffsets {
                 .orElse(end);
     }
 
-    /** All that was begun is done, and what comes is from here on. */
+    /** Marks all started records as handled and sets the position. */
     synchronized void reached(TopicPartition partition, long nextOffset) {
         Progress progress = partitions.computeIfAbsent(partition, p -> new Progress());
         progress.open.clear();
@@ -133,7 +148,10 @@ final class HandledOffsets {
         progress.next = nextOffset;
     }
 
-    /** The application has stopped at this record, without handling it. Nothing changes if it has gone further back, or nobody knows where. */
+    /**
+     * Records that the application stopped at this offset without handling the record. Has no effect if the position is
+     * already lower, or unknown.
+     */
     synchronized void leftAt(TopicPartition partition, long offset) {
         Progress progress = partitions.get(partition);
         if (progress != null) {
@@ -142,9 +160,9 @@ final class HandledOffsets {
     }
 
     /**
-     * What is open will not be done: it is to begin again.
+     * Discards all in-progress records, so that they are delivered again.
      *
-     * @return for each partition that has such records, the first of them
+     * @return the first discarded offset of each affected partition
      */
     synchronized Map<TopicPartition, Long> giveUp() {
         Map<TopicPartition, Long> first = new HashMap<>();
@@ -160,7 +178,7 @@ final class HandledOffsets {
         return first;
     }
 
-    /** How many records have been done, ever. */
+    /** Returns the total number of records handled so far. */
     synchronized long doneCount() {
         return doneCount;
     }
@@ -169,7 +187,7 @@ final class HandledOffsets {
         partitions.remove(partition);
     }
 
-    /** For each partition the offset after the last record before which nothing is open. */
+    /** Returns, for each partition, the offset before which every record is handled. */
     synchronized Map<TopicPartition, Long> handled() {
         Map<TopicPartition, Long> handled = new HashMap<>();
         partitions.forEach((partition, progress) -> {
@@ -181,15 +199,15 @@ final class HandledOffsets {
     }
 
     /**
-     * Whether a record that waited is to be handled: not if the application has gone elsewhere since, nor if its partition was {@link
-     * #forget}. To be asked once for each.
+     * Returns whether a queued record should still be handled. It should not after a seek, or after a {@link #forget}
+     * of its partition. Call it once per record.
      */
     synchronized boolean mayBegin(ConsumerRecord record) {
         Progress progress = partitions.get(record.partition());
         return progress != null && !progress.abandoned.remove(record) && progress.has(record);
     }
 
-    /** Whether a record of it was begun and is not done. */
+    /** Returns whether any record of the partition has started and not finished. */
     synchronized boolean isOpen(TopicPartition partition) {
         Progress progress = partitions.get(partition);
         if (progress == null || !progress.isOpen()) {

@@ -22,31 +22,37 @@ import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One partition of a consumer: keeps fetching while there is room for what comes, one fetch at a time, and gives it out record by
- * record. Nothing else of the consumer waits for it, and it holds no thread.
+ * The fetcher for one partition of a consumer. It prefetches while its buffer has space, with one fetch in flight, and
+ * returns the records one by one. It holds no thread and never blocks other partitions.
  *
  * <pre>
- *            position known             room                 answer
- *  ──▶ lost ──────────────────▶ idle ─────────▶ fetching ──────────────▶ idle
- *       ▲  ask for the offsets    ▲                │ trouble that passes: a while, then idle
- *       │                         └────────────────┤
- *       └──────────────────────────────────────────┤ out of range, and the policy says where else
- *                                                  └──▶ failed: until the application seeks
+ *               offsets listed          buffer space              response
+ * ──▶ no position ──────────▶ idle ──────────────▶ fetching ──────────────▶ idle
+ *        ▲                     ▲                      │
+ *        │                     └──────────────────────┤ retriable error: back off
+ *        └────────────────────────────────────────────┤ out of range: reset the offset
+ *                                                     └──▶ failed, until the application seeks
  * </pre>
  */
 final class PartitionFeed {
-    /** The consumer. */
+    /** The consumer that owns the fetcher. */
     interface Owner {
-        /** Something can be taken, or has failed. Called without a lock. */
+        /** Signals that records or an error are available. Called without a lock. */
         void changed();
 
-        /** By the policy it goes on before this offset, where it was: the log has lost its end. Called without a lock. */
+        /**
+         * Signals that the position was reset to before the given previous position, because the log was truncated.
+         * Called without a lock.
+         */
         void wentBackFrom(long offset);
 
-        /** Whether the group decides if the partition is read: then one that is unknown is waited for. */
+        /**
+         * Returns whether the group assigned the partition. If so, unknown-topic and unknown-partition errors are
+         * retried.
+         */
         boolean isAssignedByGroup();
 
-        /** How many partitions share {@link ConsumerSettings#bufferBytesMax}. */
+        /** Returns the number of partitions that share {@link ConsumerSettings#bufferBytesMax}. */
         int partitions();
     }
 
@@ -61,14 +67,14 @@ final class PartitionFeed {
     private final ArrayDeque<FetchedBatches> fetched = new ArrayDeque<>();
     private long fetchedBytes;
 
-    /** Null once it is known as {@link #position}. */
+    /** The unresolved start position. Null once it is resolved to {@link #position}. */
     private @Nullable StartPosition start;
-    /** Of the next record to give out. */
+    /** The offset of the next record to return. */
     private long position;
-    /** Of the next record to fetch. */
+    /** The offset of the next record to fetch. */
     private long fetchOffset;
 
-    /** That the offsets are of; 0: not known yet. */
+    /** The id of the topic that the offsets refer to, or 0 if it is not known yet. */
     private long topicId;
 
     private @Nullable OffsetRange available;
@@ -76,11 +82,11 @@ final class PartitionFeed {
     private @Nullable MillraceException toldFailure;
     private boolean paused;
     private boolean closed;
-    /** A call is under way, or the time after a failed one. */
+    /** Whether a request is in flight or a back-off is running. */
     private boolean busy;
-    /** Grows with each seek: an answer to an earlier question is nobody's. */
+    /** Incremented by every seek. Responses to requests of an earlier generation are ignored. */
     private long era;
-    /** In a row. */
+    /** The number of consecutive failed requests. */
     private int troubles;
 
     PartitionFeed(
@@ -105,7 +111,8 @@ final class PartitionFeed {
         return partition;
     }
 
-    // ------------------------------------------------------------------------------------------------ the application
+    // ------------------------------------------------------------------------------------------------ application
+    // calls
 
     void seek(StartPosition to) {
         synchronized (this) {
@@ -122,7 +129,7 @@ final class PartitionFeed {
         proceed();
     }
 
-    /** Fetches nothing and gives out nothing until {@link #resume}; what is here stays. */
+    /** Stops fetching and returning records until {@link #resume}. Buffered records are kept. */
     synchronized void pause() {
         paused = true;
     }
@@ -147,22 +154,24 @@ final class PartitionFeed {
         }
     }
 
-    /** The offset of the next record to give out; empty while that is not known. */
+    /** Returns the offset of the next record to return, or empty while it is unknown. */
     synchronized OptionalLong position() {
         return start == null ? OptionalLong.of(position) : OptionalLong.empty();
     }
 
-    /** What could be read when the last answer came. */
+    /** Returns the readable offset range from the latest response, or null before the first. */
     synchronized @Nullable OffsetRange available() {
         return available;
     }
 
-    /** What keeps it from going on; null if nothing does. Whatever is here comes first. */
+    /**
+     * Returns the error that stopped the fetcher, or null. The error is withheld until all buffered records are taken.
+     */
     synchronized @Nullable MillraceException failure() {
         return paused || !fetched.isEmpty() ? null : failure;
     }
 
-    /** The same, if it was not asked for before. */
+    /** Like {@link #failure}, but returns each error only once. */
     synchronized @Nullable MillraceException takeNewFailure() {
         MillraceException mine = failure();
         if (mine == null || mine.equals(toldFailure)) {
@@ -172,7 +181,7 @@ final class PartitionFeed {
         return mine;
     }
 
-    /** Adds the next records, of which so many are wanted at most. */
+    /** Appends up to {@code max} buffered records to the list. */
     void take(List<ConsumerRecord> records, int max) {
         synchronized (this) {
             int end = records.size() + max;
@@ -185,7 +194,7 @@ final class PartitionFeed {
         proceed();
     }
 
-    /** The next record; null if there is none now. */
+    /** Returns the next buffered record, or null if there is none. */
     @Nullable ConsumerRecord take() {
         ConsumerRecord taken;
         synchronized (this) {
@@ -217,7 +226,7 @@ final class PartitionFeed {
                 fetched.removeFirst();
                 fetchedBytes -= first.sizeBytes();
             } catch (MillraceException corrupt) {
-                era++; // what is under way lies behind it
+                era++; // discard the fetch in flight, which is past the corrupt batch
                 busy = false;
                 fetched.clear();
                 fetchedBytes = 0;
@@ -229,7 +238,7 @@ final class PartitionFeed {
 
     // -------------------------------------------------------------------------------------------------------- fetching
 
-    /** Asks for what is next, if there is room for it. */
+    /** Sends the next request if the buffer has space. */
     void proceed() {
         Runnable step = next();
         if (step != null) {
@@ -268,7 +277,7 @@ final class PartitionFeed {
     private MillraceException noPosition() {
         return new MillraceException(
                 FailureReason.OFFSET_OUT_OF_RANGE,
-                "nobody has said where to begin in " + partition,
+                "no position for " + partition + " and automatic offset reset is disabled; seek to an offset first",
                 Map.of("topic", partition.topic(), "partition", Integer.toString(partition.partition())));
     }
 
@@ -345,7 +354,8 @@ final class PartitionFeed {
                 fetchedBytes += answer.batches().sizeBytes();
             }
         }
-        // Who waits for records hears first, and finds the next fetch taken care of.
+        // Claim the next fetch before waking the polling thread, and send it afterwards. That thread then gets its
+        // records first and does not have to send the fetch itself.
         Runnable step = next();
         owner.changed();
         if (step != null) {
@@ -360,7 +370,7 @@ final class PartitionFeed {
     private MillraceException createdAnew() {
         return new MillraceException(
                 FailureReason.OFFSET_OUT_OF_RANGE,
-                "the topic of " + partition + " was deleted, and there is another of that name",
+                "the topic of " + partition + " was deleted and created again, so the position is invalid",
                 Map.of("topic", partition.topic(), "partition", Integer.toString(partition.partition())));
     }
 
@@ -377,7 +387,7 @@ final class PartitionFeed {
                 topicId = 0;
                 start = StartPosition.of(settings.reset());
                 pause = Duration.ZERO;
-            } else if (resets // what is here is given out first
+            } else if (resets // return the buffered records first
                     || trouble.isRetriable()
                     || (owner.isAssignedByGroup() && RetryRules.mayBeStaleMetadata(trouble))) {
                 troubles++;

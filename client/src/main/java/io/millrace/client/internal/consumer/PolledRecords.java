@@ -13,25 +13,29 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.Stream;
 
 /**
- * What a poll gives: a list that notices how far the application has gone through it, so that a consumer that is closed in the middle does not
- * commit the rest (decision 034). In doubt it says less: those records come again.
+ * The list that a poll returns. It tracks how far the application has iterated, so that a consumer that is closed
+ * mid-loop does not commit the remaining records (decision 034). When in doubt it counts records as unhandled, and they
+ * are delivered again.
  */
 final class PolledRecords extends AbstractList<ConsumerRecord> {
     private final List<ConsumerRecord> records;
     private final Thread poller = Thread.currentThread();
 
-    /** Begun, and not come to their end. */
+    /** The iterators that were created and have not reached the end. */
     private final Queue<Loop> unfinished = new ConcurrentLinkedQueue<>();
 
     private volatile boolean looped;
-    /** It was used in a way that does not tell how far the work has come. */
+    /** Whether the list was accessed in a way that does not reveal the application's progress. */
     private volatile boolean unknown;
 
     PolledRecords(List<ConsumerRecord> records) {
         this.records = records;
     }
 
-    /** Of each partition with records that do not count as handled, if this thread stops reading now, the offset of the first. */
+    /**
+     * Returns the first unhandled offset of each partition that has one, assuming that the current thread stops reading
+     * now.
+     */
     Map<TopicPartition, Long> firstUnhandled() {
         int handled = !unknown && (looped || Thread.currentThread().equals(poller)) ? size() : 0;
         for (Loop loop : unfinished) {
@@ -53,13 +57,13 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
         return records.get(index);
     }
 
-    /** A copy is no loop. */
+    /** Copying the list does not count as iterating. */
     @Override
     public Object[] toArray() {
         return records.toArray();
     }
 
-    /** Nor is a line in a log. */
+    /** Logging the list does not count as iterating. */
     @Override
     public String toString() {
         return records.toString();
@@ -73,7 +77,7 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
         return loop;
     }
 
-    /** Its records are taken out before they are handled. */
+    /** A parallel stream takes records before it handles them, so progress becomes unknown. */
     @Override
     public Stream<ConsumerRecord> parallelStream() {
         unknown = true;
@@ -82,7 +86,10 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
 
     private final class Loop implements Iterator<ConsumerRecord> {
         private int given;
-        /** A record is done when the loop asks whether there is another. Other threads may see less. */
+        /**
+         * The number of handled records. A record counts once {@code hasNext} is called after it. Other threads may see
+         * a stale, lower value.
+         */
         int passed;
 
         @Override

@@ -20,18 +20,18 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Threads that handle records. What must stay in order goes to the same thread; each has a queue with a bound. After the first
- * failure nothing more is handled but what is under way.
+ * The worker threads that run a record handler. Records that must stay in order go to the same thread, and each thread
+ * has a bounded queue. After the first failure, only the records already in progress are finished.
  */
 final class RecordWorkers implements AutoCloseable {
     /**
-     * What a handler has thrown.
+     * An exception thrown on a worker thread.
      *
-     * @param record that it was given; null if it was none of a handler's
+     * @param record the record that was being handled, or null if the exception did not come from the handler
      */
     record Failed(@Nullable ConsumerRecord record, Throwable thrown) {}
 
-    /** So long a thread without records does not look whether it should end. */
+    /** How often an idle worker checks whether it should stop. */
     private static final long LOOK_MILLIS = 100;
 
     private final Order order;
@@ -44,24 +44,24 @@ final class RecordWorkers implements AutoCloseable {
     private final AtomicReference<@Nullable Failed> failure = new AtomicReference<>();
     private final AtomicInteger handling = new AtomicInteger();
     private volatile boolean ending;
-    /** There was no room for a record. */
+    /** Whether a record was rejected because its queue was full. */
     private volatile boolean refused;
 
-    /** Whether a record may be begun with: since it was queued, its partition may have become another's. */
+    /** Checks whether a record may still be handled. Its partition may have been reassigned since it was queued. */
     interface Mandate {
-        /** It is not known just now. */
+        /** Returns whether ownership is currently unknown. */
         boolean isSuspended();
 
-        /** Else nobody counts on it any more. */
+        /** Returns whether the record should still be handled. */
         boolean holds(ConsumerRecord record);
     }
 
     /**
      * Starts the threads.
      *
-     * @param mandate asked before each record
-     * @param done told of each record that was handled
-     * @param changed there is room where there was none, a record was left out, or a handler has failed
+     * @param ownership checked before each record
+     * @param onHandled called for each handled record
+     * @param onChange called when a full queue has space again, a record was skipped, or a handler failed
      */
     RecordWorkers(
             WorkerSettings settings,
@@ -83,11 +83,11 @@ final class RecordWorkers implements AutoCloseable {
         threads.forEach(Thread::start);
     }
 
-    /** Whether there was room for it. */
+    /** Queues the record. Returns false if its worker's queue is full. */
     boolean offer(ConsumerRecord record) {
         TopicPartition partition = record.partition();
         Bytes key = record.key();
-        // The partitions of a topic go to one worker after the other.
+        // The partitions of a topic are distributed round-robin across the workers.
         int worker = order == Order.KEY && key != null
                 ? spread(Objects.hash(partition, key))
                 : partition.topic().hashCode() + partition.partition();
@@ -96,22 +96,22 @@ final class RecordWorkers implements AutoCloseable {
             return true;
         }
         refused = true;
-        return queue.offer(record); // if it is still full, whoever makes room sees that somebody waits
+        return queue.offer(record); // if the queue is still full, the worker that frees a slot will see the flag
     }
 
-    /** Keys that differ a little have hashes that do (the finalizer of MurmurHash3 mixes them). */
+    /** Mixes a hash with the MurmurHash3 finalizer, because similar keys have similar hash codes. */
     private static int spread(int hash) {
         int mixed = (hash ^ hash >>> 16) * 0x85eb_ca6b;
         mixed = (mixed ^ mixed >>> 13) * 0xc2b2_ae35;
         return mixed ^ mixed >>> 16;
     }
 
-    /** The first that failed; null while none has. */
+    /** Returns the first failure, or null if there is none. */
     @Nullable Failed failure() {
         return failure.get();
     }
 
-    /** Whether any of them is with a handler, which may hang. */
+    /** Returns whether any worker is inside the handler, which may hang. */
     boolean isHandling() {
         return handling.get() > 0;
     }
@@ -124,7 +124,8 @@ final class RecordWorkers implements AutoCloseable {
         ConsumerRecord begun = null;
         try {
             while (failure.get() == null) {
-                boolean isLast = ending; // before the look: what came until then is in the queue
+                // read before polling: every record offered before the close is then in the queue
+                boolean isLast = ending;
                 ConsumerRecord record = queue.poll(LOOK_MILLIS, TimeUnit.MILLISECONDS);
                 boolean suspended = record != null && mandate.isSuspended();
                 while (suspended && !ending) {
@@ -138,7 +139,7 @@ final class RecordWorkers implements AutoCloseable {
                         begun = null;
                         done.accept(record);
                     } else {
-                        changed.run(); // somebody may have waited for it
+                        changed.run(); // a revocation may be waiting for this record
                     }
                     if (refused) {
                         refused = false;
@@ -148,7 +149,7 @@ final class RecordWorkers implements AutoCloseable {
                     return;
                 }
             }
-        } catch (Throwable thrown) { // An Error must not leave the others waiting for this thread.
+        } catch (Throwable thrown) { // Catch Errors too, or other threads would wait for this worker forever.
             failure.compareAndSet(null, new Failed(begun, thrown));
             changed.run();
         }
@@ -163,7 +164,7 @@ final class RecordWorkers implements AutoCloseable {
         }
     }
 
-    /** Takes no more, and waits for what it has. */
+    /** Stops the workers and waits until they have drained their queues. */
     @Override
     public void close() {
         ending = true;

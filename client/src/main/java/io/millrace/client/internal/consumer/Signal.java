@@ -5,12 +5,12 @@ import io.millrace.client.common.MillraceException;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** Lets one thread wait for anything to happen, without missing what happens before it waits. */
+/** A counting signal on which one thread can wait without missing events that occur before it starts waiting. */
 final class Signal {
     private long count;
     private boolean woken;
 
-    /** How often it was raised. */
+    /** Returns how often the signal has been raised. */
     synchronized long count() {
         return count;
     }
@@ -20,17 +20,18 @@ final class Signal {
         notifyAll();
     }
 
-    /** Ends one wait: the present one, or the next. */
+    /** Ends the current wait, or the next one if no thread is waiting. */
     synchronized void wakeup() {
         woken = true;
         notifyAll();
     }
 
     /**
-     * Waits until it has been raised more often than {@code seen}.
+     * Waits until the signal has been raised more than {@code seen} times.
      *
-     * @return whether it was; if not, the time is over, or {@link #wakeup} was called, which {@link #takeWakeup} tells
-     * @throws MillraceException INTERRUPTED
+     * @return false if the deadline passed or {@link #wakeup} was called instead; {@link #takeWakeup} distinguishes the
+     *     two
+     * @throws MillraceException INTERRUPTED if the thread is interrupted
      */
     synchronized boolean await(long seen, long deadlineNanos) {
         try {
@@ -48,7 +49,7 @@ final class Signal {
         return count != seen;
     }
 
-    /** Whether it was woken; a wakeup is taken once. */
+    /** Returns whether a wakeup is pending, and clears it. */
     synchronized boolean takeWakeup() {
         boolean was = woken;
         woken = false;

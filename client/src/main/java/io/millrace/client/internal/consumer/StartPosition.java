@@ -2,21 +2,21 @@ package io.millrace.client.internal.consumer;
 
 import io.millrace.client.consumer.ResetPolicy;
 
-/** Where to begin in a partition. */
+/** The position at which a consumer starts reading a partition. */
 sealed interface StartPosition {
-    /** At this offset, be it there or not. */
+    /** A specific offset, which may be out of range. */
     record At(long offset) implements StartPosition {}
 
-    /** At the first record that can be read. */
+    /** The first readable record. */
     record Earliest() implements StartPosition {}
 
-    /** At the next record that is written. */
+    /** The next record that is written. */
     record Latest() implements StartPosition {}
 
-    /** At the first record with this timestamp or a later one; at the end if there is none. */
+    /** The first record with a timestamp at or after the given time, or the end of the partition if there is none. */
     record AtTime(long timestampMillis) implements StartPosition {}
 
-    /** Nowhere: there is no position, and the application wants to hear that. */
+    /** No position. The application gets an error. */
     record None() implements StartPosition {}
 
     static StartPosition of(ResetPolicy policy) {

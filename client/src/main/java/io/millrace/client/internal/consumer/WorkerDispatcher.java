@@ -128,7 +128,7 @@ final class WorkerDispatcher {
                         "offset", Long.toString(record.offset()));
         String location = record == null ? "" : " at offset " + record.offset() + " of " + record.partition();
         return new MillraceException(
-                FailureReason.INTERNAL_FAULT,
+                FailureReason.INTERNAL_ERROR,
                 "The record handler failed" + location + ": " + thrown,
                 metadata,
                 true,

@@ -13,14 +13,14 @@ import java.io.UncheckedIOException;
 import java.util.Arrays;
 
 /**
- * Reads messages whose fields of bytes share the one array that the message came in, where gRPC's own copies each field once more. So whoever
- * keeps such a field keeps the whole message.
+ * A marshaller that parses messages without copying their {@code bytes} fields, which gRPC's default marshaller copies.
+ * The fields alias the array that holds the serialized message, so a reference to one field retains the whole message.
  */
 final class AliasingMarshaller<T extends MessageLite> implements MethodDescriptor.Marshaller<T> {
     private final MethodDescriptor.Marshaller<T> usual;
     private final Parser<T> parser;
 
-    /** @param usual marshaller of the same messages, which writes them */
+    /** @param delegate the default marshaller for the same message type, used for serialization */
     AliasingMarshaller(MethodDescriptor.Marshaller<T> usual, Parser<T> parser) {
         this.usual = usual;
         this.parser = parser;
@@ -45,7 +45,7 @@ final class AliasingMarshaller<T extends MessageLite> implements MethodDescripto
         }
     }
 
-    /** Of a stream that knows its size, without pieces. */
+    /** Reads the whole stream, into a single array without intermediate buffers if its length is known. */
     private static byte[] bytesOf(InputStream stream) throws IOException {
         if (!(stream instanceof KnownLength)) {
             return stream.readAllBytes();

@@ -26,34 +26,35 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Calls that find their broker and are repeated until they succeed, cannot succeed, or their time is over. Blocks no thread:
- * each step is a callback of gRPC or of a timer.
+ * The client's retry loop. It routes each request to a broker and retries until the call succeeds, fails permanently or
+ * times out. It never blocks a thread, because every step runs as a gRPC or timer callback.
  */
 public final class Calls implements AutoCloseable {
-    /** Whom to ask. */
+    /** The rule for choosing the broker that receives a request. */
     public sealed interface Route {
-        /** Every broker knows the answer, or passes the question on. */
+        /** Any broker. It either serves the request or forwards it. */
         enum AnyBroker implements Route {
             ANY
         }
 
-        /** The leader of this partition; if it cannot be reached, any broker, which passes the request on. */
+        /** The partition's leader. If the leader is unreachable, any broker, which forwards the request. */
         record Leader(String topic, int partition) implements Route {}
 
         /**
-         * A broker with a replica of this partition: one in the client's own rack, else one that does not lead; always the same one while it can be
-         * reached; if there is none, as {@link Leader}.
+         * A replica of the partition, preferably in the client's rack and otherwise a follower. The same replica is
+         * used for as long as it is reachable. Falls back to {@link Leader}.
          */
         record Replica(String topic, int partition) implements Route {}
     }
 
     /**
-     * A request and what may be done with it.
+     * A request with its routing and retry options.
      *
-     * @param exchange how one attempt is made
-     * @param repeatable whether it may be applied twice, so that it is repeated even if an attempt's outcome is unknown
-     * @param attemptTimeout for one attempt
-     * @param timeout for all attempts and the waits between them
+     * @param exchange makes one attempt
+     * @param idempotent whether applying the request twice is harmless, so that it can be retried after an unknown
+     *     outcome
+     * @param attemptTimeout the timeout of one attempt
+     * @param timeout the timeout of the whole call, including back-off
      */
     public record Request<Q, S>(
             Exchange<Q, S> exchange,
@@ -62,7 +63,7 @@ public final class Calls implements AutoCloseable {
             boolean repeatable,
             Duration attemptTimeout,
             Duration timeout) {
-        /** Of a call for itself. */
+        /** Creates a request that is sent as a unary gRPC call. */
         public Request(
                 MethodDescriptor<Q, S> method,
                 Q message,
@@ -80,23 +81,23 @@ public final class Calls implements AutoCloseable {
         }
     }
 
-    /** How a broker is asked, once. */
+    /** A single attempt to send a request to a broker. */
     @FunctionalInterface
     public interface Exchange<Q, S> {
         /**
          * Sends the message.
          *
-         * @param timeout after which the attempt fails
-         * @return the answer, or a {@link MillraceException} that tells whether the message was sent
+         * @param timeout the timeout of this attempt
+         * @return the response, or a {@link MillraceException} that indicates whether the message was sent
          */
         CompletableFuture<S> with(Connections connections, HostPort address, Q message, Duration timeout);
     }
 
     /**
-     * A success.
+     * The result of a successful call.
      *
-     * @param retries how many attempts failed before
-     * @param mayBeTwice whether one of these may have been applied as well
+     * @param retries the number of failed attempts before the successful one
+     * @param possiblyDuplicated whether one of the failed attempts may also have been applied
      */
     public record Reply<S>(S message, int retries, boolean mayBeTwice) {}
 
@@ -108,9 +109,9 @@ public final class Calls implements AutoCloseable {
     private final Timers timers;
     private final RandomGenerator random;
     private final MetadataCache metadata;
-    /** Of each call without a result, what fails it when the client is closed. */
+    /** For each unfinished call, the action that fails it when the client is closed. */
     private final Map<Object, Runnable> pending = new ConcurrentHashMap<>();
-    /** So that not every client reads the same replica. */
+    /** A random offset that spreads clients across replicas. */
     private final int replicaTurn;
 
     private volatile boolean closed;
@@ -129,7 +130,7 @@ public final class Calls implements AutoCloseable {
         return metadata;
     }
 
-    /** For what may block. When the client is closed, whoever gives it something to do does it himself. */
+    /** Returns an executor for tasks that may block. After the client is closed, tasks run on the calling thread. */
     public Executor executor() {
         return task -> {
             try {
@@ -140,11 +141,11 @@ public final class Calls implements AutoCloseable {
         };
     }
 
-    /** Starts the call; the future, and never this, fails with a {@link MillraceException} that speaks for all attempts. */
+    /** Starts a call. Never throws. The future fails with a {@link MillraceException} that summarizes all attempts. */
     public <Q, S> CompletableFuture<Reply<S>> call(Request<Q, S> request) {
         try {
             return begin(request);
-        } catch (RuntimeException | Error e) { // want of memory
+        } catch (RuntimeException | Error e) { // out of memory
             return CompletableFuture.failedFuture(ClientErrors.notSent(Futures.failure(e)));
         }
     }
@@ -161,14 +162,14 @@ public final class Calls implements AutoCloseable {
         return attempts.result;
     }
 
-    /** A read of any broker, which may be repeated, in the time that every call has. */
+    /** Sends a read-only request to any broker, with retries and the client's default timeouts. */
     public <Q, S> CompletableFuture<S> read(MethodDescriptor<Q, S> method, Q message) {
         return call(new Request<>(
                         method, message, Route.AnyBroker.ANY, true, settings.attemptTimeout(), settings.timeout()))
                 .thenApply(Reply::message);
     }
 
-    /** Asks one broker, once. */
+    /** Sends a request to one broker, without retries. */
     public <Q, S> CompletableFuture<S> once(HostPort address, MethodDescriptor<Q, S> method, Q message, Duration timeout) {
         CompletableFuture<S> answer = connections.call(address, method, message, timeout);
         Object key = new Object();
@@ -181,10 +182,11 @@ public final class Calls implements AutoCloseable {
     }
 
     /**
-     * For who waits for as long as it takes: if no broker has ever answered, the address is probably wrong.
+     * Fails if no broker has ever responded, which usually means that the bootstrap address is wrong. Used by callers
+     * that would otherwise wait indefinitely.
      *
-     * @param sinceNanos when he began
-     * @throws MillraceException CONNECTION_FAILED, once the time for a first contact is over
+     * @param sinceNanos when the caller started waiting
+     * @throws MillraceException CONNECTION_FAILED, once the first-contact timeout has expired
      */
     public void checkThatThereIsACluster(long sinceNanos) {
         Duration patience = settings.firstContactTimeout();
@@ -193,12 +195,12 @@ public final class Calls implements AutoCloseable {
                     metadata.addresses().stream().map(HostPort::toString).collect(Collectors.joining(","));
             throw new MillraceException(
                     FailureReason.CONNECTION_FAILED,
-                    "no broker has ever answered at " + addresses,
+                    "cannot reach any broker at " + addresses,
                     Map.of("address", addresses));
         }
     }
 
-    /** Fails what is under way. */
+    /** Fails all calls in progress. */
     @Override
     public void close() {
         closed = true;
@@ -207,7 +209,7 @@ public final class Calls implements AutoCloseable {
 
     static MillraceException closed() {
         return new MillraceException(
-                FailureReason.CLOSED, "the client was closed before the call was answered", Map.of());
+                FailureReason.CLOSED, "the client was closed before the call completed", Map.of());
     }
 
     private CompletableFuture<GetMetadataResponse> askAbout(String topic) {
@@ -216,7 +218,7 @@ public final class Calls implements AutoCloseable {
                 GetMetadataRequest.newBuilder().addTopics(topic).build());
     }
 
-    /** Told by a broker that does not lead, and has passed the request on. */
+    /** Returns the leader named in a response. A broker that forwarded the request includes it. */
     private static OptionalInt leaderIn(Object answer) {
         if (answer instanceof FetchResponse fetched && fetched.hasLeader()) {
             return OptionalInt.of(fetched.getLeader());
@@ -226,7 +228,10 @@ public final class Calls implements AutoCloseable {
                 : OptionalInt.empty();
     }
 
-    /** One call from its first attempt to its result. One attempt at a time, so only what {@link #abandon} looks at needs a lock. */
+    /**
+     * The state of one call across its attempts. Attempts are sequential, so only the fields that {@link #abandon}
+     * reads need a lock.
+     */
     private final class Attempts<Q, S> {
         final CompletableFuture<Reply<S>> result = new CompletableFuture<>();
         private final Request<Q, S> request;
@@ -235,7 +240,9 @@ public final class Calls implements AutoCloseable {
         private int inARow;
         private @Nullable FailureReason lastReason;
         private boolean anyOutcomeUnknown;
-        /** An attempt has begun, and nobody has said what became of it. Guarded by this object, as the next. */
+        /**
+         * Whether an attempt has started and has no outcome yet. This field and the next are guarded by {@code this}.
+         */
         private boolean underWay;
 
         private boolean abandoned;
@@ -253,11 +260,11 @@ public final class Calls implements AutoCloseable {
             }
         }
 
-        /** Nobody else would end the call. */
+        /** Runs a step and fails the call if the step throws. The call would otherwise never complete. */
         private void orFail(Runnable step) {
             try {
                 step.run();
-            } catch (RuntimeException | Error e) { // want of memory
+            } catch (RuntimeException | Error e) { // out of memory
                 result.completeExceptionally(Futures.failure(e));
             }
         }
@@ -285,7 +292,7 @@ public final class Calls implements AutoCloseable {
             anyOutcomeUnknown |= failure.isOutcomeUnknown();
         }
 
-        /** The client is closed. */
+        /** Fails the call because the client was closed. */
         void abandon() {
             MillraceException closed = closed();
             boolean mayBeApplied;
@@ -296,7 +303,7 @@ public final class Calls implements AutoCloseable {
             result.completeExceptionally(ClientErrors.afterAttempts(closed, String.valueOf(closed.getMessage()), mayBeApplied));
         }
 
-        /** An address that makes no sense to gRPC is one that cannot be reached. */
+        /** Makes one attempt. An address that gRPC rejects as malformed counts as unreachable. */
         private CompletableFuture<S> exchangeWith(HostPort address, Duration timeout) {
             try {
                 return request.exchange().with(connections, address, request.message(), timeout);
@@ -381,7 +388,10 @@ public final class Calls implements AutoCloseable {
             }
         }
 
-        /** At once, but only once in a row: two brokers that each believe in the other must not make a tight loop. */
+        /**
+         * Follows a leader hint without back-off, but never twice in a row. Two brokers that name each other as leader
+         * would otherwise cause a tight loop.
+         */
         private void followHint(HostPort address, MillraceException failure) {
             Optional<Hint> hint = Hint.in(failure).filter(h -> !h.address().equals(address));
             if (hint.isPresent() && !hintFollowed) {
@@ -392,7 +402,10 @@ public final class Calls implements AutoCloseable {
             }
         }
 
-        /** No address has ever answered, and none was left out: more likely a wrong address than an outage worth waiting for. */
+        /**
+         * Returns whether every address was tried and none has ever responded. A wrong address is then more likely than
+         * an outage that is worth waiting for.
+         */
         private boolean hasNoCluster(MillraceException failure) {
             return failure.reason() == FailureReason.CONNECTION_FAILED
                     && connections.haveAllFailed(metadata.addresses())
@@ -408,7 +421,10 @@ public final class Calls implements AutoCloseable {
                     + Math.max(1, elapsed().toMillis()) + " ms)";
         }
 
-        /** A timer may be late: the attempt that was promised is made all the same, if a short one. */
+        /**
+         * Returns the timeout for the next attempt. If the retry timer fired late, the scheduled attempt is still made,
+         * with a minimal timeout.
+         */
         private Duration attemptTimeout() {
             Duration remaining = remaining();
             if (remaining.compareTo(ATTEMPT_TIMEOUT_MIN) < 0) {

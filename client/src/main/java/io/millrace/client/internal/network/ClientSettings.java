@@ -7,7 +7,7 @@ import io.millrace.client.internal.util.Durations;
 import java.time.Duration;
 import java.util.List;
 
-/** What {@link MillraceClient.Builder} collects; each is explained there. */
+/** The settings collected by {@link MillraceClient.Builder}, which documents each of them. */
 public record ClientSettings(
         List<HostPort> bootstrap,
         Duration timeout,
@@ -19,7 +19,7 @@ public record ClientSettings(
     public ClientSettings {
         bootstrap = List.copyOf(bootstrap);
         if (bootstrap.isEmpty()) {
-            throw new IllegalArgumentException("the client needs the address of at least one broker");
+            throw new IllegalArgumentException("at least one bootstrap broker address is required");
         }
         timeout = Durations.bounded(timeout);
         attemptTimeout = Durations.bounded(attemptTimeout);
@@ -30,7 +30,7 @@ public record ClientSettings(
 
     private static void requirePositive(String name, Duration value) {
         if (value.isNegative() || value.isZero()) {
-            throw new IllegalArgumentException(name + " must be more than 0, not " + value);
+            throw new IllegalArgumentException(name + " is " + value + ", but must be positive");
         }
     }
 }

@@ -50,8 +50,8 @@ public final class ClusterIdPin implements ClientInterceptor {
     }
 
     /**
-     * The listener of a call that started before an id was pinned. Two such calls can reach different clusters. The later
-     * response is then discarded, so that the client never learns another cluster's brokers.
+     * The listener of a call that started before an id was pinned. Two such calls can reach different clusters. The
+     * later response is then discarded, so that the client never learns another cluster's brokers.
      */
     private final class Learner<S> extends SimpleForwardingClientCallListener<S> {
         private final ClientCall<?, S> call;

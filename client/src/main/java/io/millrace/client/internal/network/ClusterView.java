@@ -15,12 +15,12 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the client knows of the cluster; immutable. It may be old: every broker routes, so a wrong leader costs a hop and
- * nothing else.
+ * An immutable snapshot of the client's cluster metadata. It may be stale. Every broker forwards requests, so a wrong
+ * leader only costs an extra hop.
  *
- * @param brokers where each one is, by id; none until one has answered
- * @param racks of those brokers that have one
- * @param topics those that were asked for, by name
+ * @param brokers the broker addresses by id; empty until the first metadata response
+ * @param racks the racks by broker id, for brokers that have one
+ * @param topics the topics that the client has looked up, by name
  */
 public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> racks, Map<String, TopicView> topics) {
     static final ClusterView EMPTY = new ClusterView(Map.of(), Map.of(), Map.of());
@@ -32,13 +32,13 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
     }
 
     /**
-     * One topic.
+     * The metadata of one topic.
      *
-     * @param id tells it from one of the same name that was deleted
-     * @param compression what its batches may be compressed with
-     * @param leaders of each partition, in order; null where none is known
-     * @param replicas of each partition, in order: the brokers that have one
-     * @param learnedAtNanos when a broker said so
+     * @param id distinguishes the topic from a deleted topic of the same name
+     * @param compression the codecs that the topic allows
+     * @param leaders the leader of each partition; null where it is unknown
+     * @param replicas the ids of the brokers that host each partition
+     * @param updatedAtNanos when the metadata was received
      */
     public record TopicView(
             long id,
@@ -47,13 +47,13 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
             List<List<Integer>> replicas,
             long learnedAtNanos) {
         public TopicView {
-            // Not List.copyOf, which refuses null.
+            // List.copyOf does not allow null elements.
             leaders = Collections.unmodifiableList(new ArrayList<>(leaders));
             replicas = List.copyOf(replicas);
         }
     }
 
-    /** A partition's leader and the Raft term that made it so: an answer with a lower term is older. */
+    /** A partition's leader and the Raft term in which it was elected. Metadata with a lower term is stale. */
     record Leader(int brokerId, long term) {}
 
     Optional<HostPort> leaderAddress(String topic, int partition) {
@@ -73,7 +73,7 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
                 .toList();
     }
 
-    /** Of all replicas, the leader's included, those in a rack. */
+    /** Returns the addresses of the replicas in the given rack, including the leader. */
     List<HostPort> replicaAddressesIn(String rack, String topic, int partition) {
         TopicView view = topics.get(topic);
         if (rack.isEmpty() || view == null || partition >= view.replicas().size()) {
@@ -85,7 +85,7 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
                 .toList();
     }
 
-    /** With what a broker has answered; what it did not speak of stays. */
+    /** Returns a view with the response merged in. Topics that the response does not mention are unchanged. */
     ClusterView updated(GetMetadataResponse answer, long nowNanos) {
         Map<Integer, HostPort> newBrokers = new HashMap<>();
         Map<Integer, String> newRacks = new HashMap<>();
@@ -125,7 +125,7 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
         try {
             return setting == null ? CompressionTypes.ANY : CompressionTypes.of(setting);
         } catch (IllegalArgumentException e) {
-            return CompressionTypes.ANY; // of a later version: the broker will say what it does not take
+            return CompressionTypes.ANY; // a codec from a later version; the broker rejects what it does not allow
         }
     }
 
@@ -135,7 +135,10 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
         return new ClusterView(brokers, racks, newTopics);
     }
 
-    /** With a leader by hearsay, or with none: the next answer of a broker that knows better, or as much, replaces it. */
+    /**
+     * Returns a view with a leader taken from a hint, or with no leader if {@code brokerId} is null. The next metadata
+     * response with the same or a higher term replaces it.
+     */
     ClusterView withLeader(String name, int partition, @Nullable Integer brokerId) {
         TopicView topic = topics.get(name);
         if (topic == null || partition >= topic.leaders().size()) {

@@ -27,12 +27,14 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection for each broker that was ever asked, made when it is first needed and used by all calls; knows which ones
- * failed lately. gRPC makes a broken connection anew by itself, but with waits of up to two minutes: here it is told to try
- * whenever there is a call to make, so that a broker that is back is used at once.
+ * The client's connections, one per broker. A connection is opened on first use and shared by all calls. The pool also
+ * tracks which brokers failed recently.
+ *
+ * <p>gRPC reconnects automatically, but with a back-off of up to two minutes. The pool resets that back-off for every
+ * call to a failed broker, so that a restarted broker is used immediately.
  */
 public final class Connections implements AutoCloseable {
-    /** For so long after a failure a broker is asked only if there is no other. */
+    /** How long after a failure a broker is used only as a last resort. */
     private static final long AVOIDED_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private final Function<HostPort, ManagedChannel> channels;
@@ -45,11 +47,11 @@ public final class Connections implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * No connection is made yet.
+     * Creates an empty pool.
      *
-     * @param channels opens a channel to an address, without blocking
-     * @param executor for what depends on answers, which may block
-     * @param firstTurn any number: which of several equal brokers is asked first
+     * @param channels opens a channel to an address without blocking
+     * @param executor runs response callbacks, which may block
+     * @param firstIndex an arbitrary starting point for the round-robin choice among brokers
      */
     public Connections(Function<HostPort, ManagedChannel> channels, Executor executor, Timers timers, int firstTurn) {
         this.channels = channels;
@@ -60,10 +62,10 @@ public final class Connections implements AutoCloseable {
     }
 
     /**
-     * Calls the broker at this address, once.
+     * Makes one unary call to the broker at the given address.
      *
-     * @param timeout after which the attempt fails
-     * @return the answer, or a {@link MillraceException} that tells whether the request was sent
+     * @param timeout the timeout of this attempt
+     * @return the response, or a {@link MillraceException} that indicates whether the request was sent
      */
     public <Q, S> CompletableFuture<S> call(HostPort address, MethodDescriptor<Q, S> method, Q request, Duration timeout) {
         if (closed) {
@@ -95,7 +97,7 @@ public final class Connections implements AutoCloseable {
                 note(address, connection, true);
                 S complete = value;
                 if (complete == null) {
-                    throw new IllegalStateException("gRPC completed a unary call without an answer");
+                    throw new IllegalStateException("gRPC completed a unary call without a response");
                 }
                 answer.complete(complete);
             }
@@ -104,16 +106,19 @@ public final class Connections implements AutoCloseable {
     }
 
     /**
-     * Sends a produce request to the broker at this address, once; those to one address arrive in the order of the calls.
+     * Sends a produce request once. Requests to the same address arrive in call order.
      *
-     * @param timeout after which the attempt fails
-     * @return the answer, or a {@link MillraceException} that tells whether the request was sent
+     * @param timeout the timeout of this attempt
+     * @return the response, or a {@link MillraceException} that indicates whether the request was sent
      */
     public CompletableFuture<ProduceResponse> produce(HostPort address, ProduceRequest request, Duration timeout) {
         return inStream(address, connection -> connection.produce, request, timeout);
     }
 
-    /** The same of fetches, which may be answered in any order. What depends on an answer must not block, nor take long. */
+    /**
+     * Sends a fetch request once. Responses may arrive in any order. Callbacks on the returned future must be short and
+     * must not block.
+     */
     public CompletableFuture<FetchResponse> fetch(HostPort address, FetchRequest request, Duration timeout) {
         return inStream(address, connection -> connection.fetch, request, timeout);
     }
@@ -140,24 +145,24 @@ public final class Connections implements AutoCloseable {
         return connection;
     }
 
-    /** Whether a call to this address failed a moment ago, and none has succeeded since. */
+    /** Returns whether a call to this address failed recently and none has succeeded since. */
     boolean isAvoided(HostPort address) {
         Connection connection = byAddress.get(address);
         Long failedAt = connection == null ? null : connection.failedAtNanos;
         return failedAt != null && timers.nanoTime() - failedAt < AVOIDED_NANOS;
     }
 
-    /** Whether every one of these was tried, and none of all brokers has ever answered. */
+    /** Returns whether all of the given addresses have failed and no broker has ever responded. */
     boolean haveAllFailed(List<HostPort> addresses) {
         return lastGood == null && addresses.stream().allMatch(address -> failedAtNanos(address) != Long.MIN_VALUE);
     }
 
     /**
-     * The broker to ask if any will do: the one that answered last, else each in turn, and only if nothing else is left one
-     * that failed a moment ago, the longest ago first.
+     * Picks a broker for a request that any broker can serve. Prefers the broker that responded last, then goes
+     * round-robin. Uses a recently failed broker only as a last resort, starting with the oldest failure.
      *
-     * @param candidates at least one
-     * @param avoid the one that could not help just now, if there is one
+     * @param candidates at least one address
+     * @param avoid the broker whose attempt just failed, or null
      */
     HostPort pick(List<HostPort> candidates, @Nullable HostPort avoid) {
         HostPort good = lastGood;
@@ -210,7 +215,7 @@ public final class Connections implements AutoCloseable {
         }
     }
 
-    /** Has a stream while there is need of one, and another when that has ended. */
+    /** The holder of one request stream. It opens the stream on demand and replaces it after it has ended. */
     private final class StreamSlot<Q, S, M extends MessageLite, A> {
         private final RequestStream.Kind<Q, S, M, A> kind;
         private @Nullable RequestStream<Q, S, M, A> stream;

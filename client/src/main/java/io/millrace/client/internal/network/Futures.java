@@ -9,28 +9,31 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 
-/** Waiting for what the client does on its own threads. */
+/** Helpers for the client's futures. */
 public final class Futures {
     private Futures() {}
 
     /**
-     * The result, once it is there.
+     * Blocks until the future completes and returns its result.
      *
-     * @throws MillraceException the failure, or INTERRUPTED
+     * @throws MillraceException if the future failed, or INTERRUPTED if the thread is interrupted
      */
     public static <T> T await(CompletableFuture<T> future) {
         try {
             return future.get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new MillraceException(FailureReason.INTERRUPTED, "interrupted while waiting", Map.of());
+            throw new MillraceException(FailureReason.INTERRUPTED, "interrupted while waiting for the call to complete", Map.of());
         } catch (ExecutionException e) {
             throw ClientErrors.withCallerStack(failure(e));
         }
     }
 
-    /** Goes on with the result, or with the failure; on whichever thread has it. */
-    @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes are taken care of.
+    /**
+     * Registers callbacks for success and failure. They run on the thread that completes the future, or on the calling
+     * thread if it is already complete.
+     */
+    @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes are handled.
     public static <T> void then(
             CompletableFuture<T> future, Consumer<? super T> onSuccess, Consumer<MillraceException> onFailure) {
         future.whenComplete((value, thrown) -> {
@@ -42,7 +45,7 @@ public final class Futures {
         });
     }
 
-    /** What is inside the wrappers that futures put around a failure. */
+    /** Unwraps the cause of a failed future and converts it to a {@link MillraceException}. */
     public static MillraceException failure(Throwable thrown) {
         Throwable cause = thrown;
         while ((cause instanceof CompletionException || cause instanceof ExecutionException)
@@ -62,6 +65,6 @@ public final class Futures {
                     cause);
         }
         return new MillraceException(
-                FailureReason.INTERNAL_FAULT, "a fault of the client: " + cause, Map.of(), true, null, cause);
+                FailureReason.INTERNAL_ERROR, "internal client error: " + cause, Map.of(), true, null, cause);
     }
 }

@@ -7,16 +7,16 @@ import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 
-/** A stream of gRPC. */
+/** A stream transport over a bidirectional gRPC stream. */
 final class GrpcWire<M, A> implements Wire<M> {
     private final SentTracer tracer = new SentTracer();
     private final ClientCall<M, A> call;
     private final StreamObserver<M> requests;
 
-    /** Opens the stream; does not block. */
+    /** Opens the stream without blocking. */
     GrpcWire(MethodDescriptor<M, A> method, Channel channel, StreamObserver<A> answers) {
         CallOptions options = CallOptions.DEFAULT
-                .withExecutor(Runnable::run) // answers are only handed on, so the connection's thread may do it
+                .withExecutor(Runnable::run) // responses are only dispatched, which is safe on the I/O thread
                 .withStreamTracerFactory(tracer);
         this.call = channel.newCall(method, options);
         this.requests = ClientCalls.asyncBidiStreamingCall(call, answers);
@@ -24,7 +24,7 @@ final class GrpcWire<M, A> implements Wire<M> {
 
     @Override
     public void add(M message) {
-        requests.onNext(message); // gRPC sends it by itself
+        requests.onNext(message); // gRPC flushes automatically
     }
 
     @Override

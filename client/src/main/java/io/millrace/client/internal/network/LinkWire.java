@@ -21,7 +21,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** A connection without HTTP/2, for one stream: see {@code MessageService.GetLink}. */
+/**
+ * A stream transport over a dedicated TCP connection that uses the native protocol instead of HTTP/2. See
+ * {@code MessageService.GetNativeEndpoint}.
+ */
 final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
     private final SocketChannel channel;
     private final SelectionKey key;
@@ -96,7 +99,7 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
         if (!isWelcome) {
             isWelcome = true;
             if (!StandardCharsets.UTF_8.decode(frame).toString().equals(identity)) {
-                established.completeExceptionally(new IOException("another broker answers there"));
+                established.completeExceptionally(new IOException("the native port belongs to a different broker"));
             }
             if (!established.complete(this)) {
                 close();
@@ -106,7 +109,7 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
         try {
             answers.onNext(ByteStrings.parseSharing(parser, frame));
         } catch (InvalidProtocolBufferException e) {
-            throw new IllegalArgumentException("an answer that cannot be read", e);
+            throw new IllegalArgumentException("cannot parse the broker's response", e);
         }
     }
 
@@ -132,13 +135,13 @@ final class LinkWire<M extends MessageLite, A> implements Wire<M>, LinkChannel {
         close();
     }
 
-    /** For any thread. */
+    /** Closes the connection. May be called from any thread. */
     @Override
     public void close() {
         LinkChannel.closeQuietly(channel);
         key.selector().wakeup();
         if (!ended.getAndSet(true)) {
-            established.completeExceptionally(new IOException("the connection was closed at once"));
+            established.completeExceptionally(new IOException("the connection was closed before the handshake completed"));
             if (!established.isCompletedExceptionally()) {
                 answers.onCompleted();
             }

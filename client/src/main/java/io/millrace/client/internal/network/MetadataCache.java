@@ -22,8 +22,9 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which broker leads which partition, as far as the client has heard: from its own questions, of which at most one a topic is
- * under way, and from the hints of brokers that were asked although they do not lead. Asked again after a failure, and when it has grown old.
+ * The client's cache of brokers and partition leaders. It is filled from metadata responses and from the leader hints
+ * of other brokers. At most one metadata request per topic is in flight. A topic is refreshed after a failure and when
+ * its entry expires.
  */
 public final class MetadataCache {
     private final List<HostPort> bootstrap;
@@ -34,11 +35,11 @@ public final class MetadataCache {
     private volatile ClusterView view = ClusterView.EMPTY;
 
     /**
-     * Empty.
+     * Creates an empty cache.
      *
-     * @param bootstrap whom to ask first, and when no broker that was heard of answers
-     * @param maxAge after which a topic that is in use is asked for again
-     * @param source asks any broker about one topic
+     * @param bootstrap the addresses to use initially, and when no known broker responds
+     * @param maxAge the age after which a topic in use is refreshed
+     * @param source requests the metadata of one topic from any broker
      */
     MetadataCache(
             List<HostPort> bootstrap,
@@ -51,7 +52,10 @@ public final class MetadataCache {
         this.source = source;
     }
 
-    /** The topic, at once if it is known; fails with UNKNOWN_TOPIC, or if nobody answers in time. */
+    /**
+     * Returns the topic's metadata, immediately if it is cached. Fails with UNKNOWN_TOPIC, or if no broker responds in
+     * time.
+     */
     public CompletableFuture<TopicView> topic(String name) {
         TopicView known = known(name);
         if (known == null) {
@@ -63,23 +67,29 @@ public final class MetadataCache {
         return CompletableFuture.completedFuture(known);
     }
 
-    /** The topic, however old that is; null if it is not known. Cheap enough for each record, which a look at the clock is not. */
+    /**
+     * Returns the cached metadata regardless of its age, or null. It does not read the clock, so it is cheap enough to
+     * call for every record.
+     */
     public @Nullable TopicView known(String name) {
         return view.topics().get(name);
     }
 
-    /** Asks for the topic if it is not known or has grown old, and does not wait. */
+    /** Refreshes the topic in the background if it is missing or expired. */
     public void keepFresh(String name) {
         var unused = topic(name);
     }
 
-    /** The topic as it is, or was a moment ago; fails as {@link #topic}. */
+    /** Returns metadata that has not expired, and refreshes it first if necessary. Fails like {@link #topic}. */
     public CompletableFuture<TopicView> recent(String name) {
         TopicView known = known(name);
         return known == null || isOld(known) ? lookFor(name) : CompletableFuture.completedFuture(known);
     }
 
-    /** A question that is under way may have been answered before the topic was created: its no does not count for who comes later. */
+    /**
+     * Looks up a topic. A request that is already in flight may predate the topic's creation, so its UNKNOWN_TOPIC
+     * error triggers a new request.
+     */
     private CompletableFuture<TopicView> lookFor(String name) {
         CompletableFuture<TopicView> earlier = underWay.get(name);
         return earlier == null
@@ -93,7 +103,7 @@ public final class MetadataCache {
         return timers.nanoTime() - known.learnedAtNanos() > maxAge.toNanos();
     }
 
-    /** What batches of the topic may be compressed with, as far as that is known. */
+    /** Returns the codecs that the topic allows, or all codecs if it is not cached. */
     public CompressionTypes compressionOf(String topic) {
         TopicView known = known(topic);
         return known == null ? CompressionTypes.ANY : known.compression();
@@ -103,24 +113,26 @@ public final class MetadataCache {
         return view.leaderAddress(topic, partition);
     }
 
-    /** Where the partition has replicas that do not lead, as far as is known. */
+    /** Returns the addresses of the partition's known followers. */
     List<HostPort> followerAddresses(String topic, int partition) {
         return view.followerAddresses(topic, partition);
     }
 
-    /** Where the partition has replicas in this rack, as far as is known. */
+    /** Returns the addresses of the partition's known replicas in the given rack. */
     List<HostPort> replicaAddressesIn(String rack, String topic, int partition) {
         return view.replicaAddressesIn(rack, topic, partition);
     }
 
-    /** Every address that may answer: the brokers', then those given at the start; each once, never empty. */
+    /**
+     * Returns the addresses of all known brokers followed by the bootstrap addresses, without duplicates. Never empty.
+     */
     List<HostPort> addresses() {
         Set<HostPort> addresses = new LinkedHashSet<>(view.brokers().values());
         addresses.addAll(bootstrap);
         return List.copyOf(addresses);
     }
 
-    /** Learns from a failure, and asks again where that alone is not enough. */
+    /** Updates the partition's leader after a failed request, and refreshes the topic in the background. */
     void partitionFailed(String topic, int partition, HostPort asked, MillraceException failure) {
         Optional<Hint> hint = Hint.in(failure);
         if (hint.isPresent()) {
@@ -135,7 +147,7 @@ public final class MetadataCache {
         refreshInBackground(topic);
     }
 
-    /** Learns from a broker that another one leads. */
+    /** Records the leader that a broker reported. */
     void leads(String topic, int partition, int broker) {
         HostPort address = view.brokers().get(broker);
         if (address == null) {
@@ -159,7 +171,7 @@ public final class MetadataCache {
         update(v -> v.withoutTopic(topic));
     }
 
-    /** The topic as a broker has it now, whatever is known. */
+    /** Requests the topic's current metadata regardless of the cache, or joins a request in flight. */
     public CompletableFuture<TopicView> refresh(String name) {
         CompletableFuture<TopicView> mine = new CompletableFuture<>();
         CompletableFuture<TopicView> first = underWay.putIfAbsent(name, mine);
@@ -190,10 +202,10 @@ public final class MetadataCache {
 
     private static MillraceException unknownTopic(String name) {
         return new MillraceException(
-                FailureReason.UNKNOWN_TOPIC, "there is no topic '" + name + "'", Map.of("topic", name));
+                FailureReason.UNKNOWN_TOPIC, "topic '" + name + "' does not exist", Map.of("topic", name));
     }
 
-    @SuppressWarnings("FutureReturnValueIgnored") // Whoever needs the answer asks for it, and sees the failure.
+    @SuppressWarnings("FutureReturnValueIgnored") // A caller that needs the result requests it and sees the error then.
     private void refreshInBackground(String name) {
         refresh(name);
     }
@@ -202,7 +214,7 @@ public final class MetadataCache {
         view = change.apply(view);
     }
 
-    /** The leader that a broker names when it is not the leader itself. */
+    /** The leader that a non-leader broker names in a NO_LEADER error. */
     record Hint(int brokerId, HostPort address) {
         static Optional<Hint> in(MillraceException failure) {
             String id = failure.metadata().get("leader");
@@ -213,7 +225,7 @@ public final class MetadataCache {
             try {
                 return Optional.of(new Hint(Integer.parseInt(id), HostPort.parse(address)));
             } catch (IllegalArgumentException e) {
-                // No hint that could be followed: as if there were none.
+                // Ignore a malformed hint.
                 return Optional.empty();
             }
         }

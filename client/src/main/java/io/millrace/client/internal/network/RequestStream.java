@@ -34,25 +34,29 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The requests of one kind of one connection, on one stream: they arrive in the order in which they are sent, and neither side has to begin and
- * end a call for each. Each is answered, or fails, for itself; one that is not answered in time takes the stream along unless a later one was
- * answered: then only its own partition is stuck.
+ * A stream that multiplexes all requests of one kind to one broker. Requests arrive in send order, and neither side
+ * pays for a call per request.
+ *
+ * <p>Each request succeeds or fails individually. A request that times out also ends the stream, unless a later request
+ * has received a response. In that case only its own partition is stuck.
  */
 final class RequestStream<Q, S, M extends MessageLite, A> {
     /**
-     * What is asked, and how a stream puts it.
+     * A kind of request and its encoding on the stream.
      *
-     * @param <Q> requests
-     * @param <S> answers
-     * @param <M> what the stream carries of requests
-     * @param <A> what it carries of answers
-     * @param method of the stream
-     * @param parser of its answers, whose fields of bytes may share what they came in
-     * @param message of a request, with a number that comes back in its answer, and how long it may take
-     * @param idOf the number in an answer
-     * @param answerTo what an answer says: completes or fails the future
-     * @param quick whether the thread that reads answers does what depends on them: it must not block, nor take long
-     * @param patient whether a late answer is waited for while others arrive: they are large, and may stand in line for a slow network
+     * @param <Q> the request type
+     * @param <S> the response type
+     * @param <M> the stream message that wraps a request
+     * @param <A> the stream message that wraps a response
+     * @param method the streaming RPC method
+     * @param parser parses responses; their {@code bytes} fields may alias the input
+     * @param message wraps a request with its correlation id and timeout
+     * @param idOf extracts the correlation id from a response
+     * @param completer completes or fails the request's future from a response
+     * @param completesInline whether futures complete on the I/O thread; their callbacks must then be short and must
+     *     not block
+     * @param extendsTimeout whether a timeout is extended while other responses keep arriving; large responses can
+     *     queue up on a slow network
      */
     record Kind<Q, S, M extends MessageLite, A>(
             MethodDescriptor<M, A> method,
@@ -113,44 +117,44 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
 
     private record Pending<S>(long untilNanos, int requestBytes, CompletableFuture<S> answer) {}
 
-    /** After an answer, others may take so long. */
+    /** How long each response extends the timeout of the other requests. */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
-    /** And then no longer: it must have got lost. */
+    /** The maximum extension of a timeout. After that the request is considered lost. */
     private static final long LATE_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
 
     private final Kind<Q, S, M, A> kind;
     private final HostPort address;
     private final Executor executor;
-    /** Hears of each answer and failure whether the broker could be reached. */
+    /** Notified after each response or failure of whether the broker was reachable. */
     private final Consumer<Boolean> observer;
 
-    /** Sent before it was known how. */
+    /** The messages that were submitted before the transport was open. */
     private final List<M> early = new ArrayList<>();
 
     private @Nullable Wire<M> wire;
     private final Map<Long, Pending<S>> pending = new HashMap<>();
     private long lastId;
-    /** The latest of those that were answered in time. */
+    /** The highest correlation id that received a response in time. */
     private long answeredId;
-    /** When the last of these answers came; long ago if none has. */
+    /** When the last timely response arrived. Initially far enough in the past to extend no timeout. */
     private long heardNanos = System.nanoTime() - PATIENCE_NANOS;
 
     private long timerAtNanos;
     private boolean timerArmed;
     private @Nullable MillraceException endedBy;
 
-    /** How the stream is opened. */
+    /** Opens the transport of a stream. */
     @FunctionalInterface
     interface Opening<M, A> {
-        /** @return never fails */
+        /** Opens the transport. The returned stage never fails. */
         CompletionStage<Wire<M>> with(StreamObserver<A> answers);
     }
 
     /**
-     * Opens the stream; does not block.
+     * Opens the stream without blocking.
      *
-     * @param executor for what depends on answers, which may block
-     * @param observer told on any thread whether the broker answered
+     * @param executor runs response callbacks, which may block
+     * @param observer notified, on any thread, of whether the broker responded
      */
     RequestStream(
             Kind<Q, S, M, A> kind,
@@ -176,7 +180,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
             early.clear();
         }
         if (isLate) {
-            way.cancel("the time for an answer is over");
+            way.cancel("the stream timed out before it was opened");
         } else {
             way.flush();
         }
@@ -185,8 +189,8 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
     /**
      * Sends a request.
      *
-     * @param timeout after which it fails, and the stream with it
-     * @return the answer, or a {@link MillraceException} that tells whether the request may have been applied
+     * @param timeout the time after which the request fails, which may also end the stream
+     * @return the response, or a {@link MillraceException} that indicates whether the request may have been applied
      */
     CompletableFuture<S> send(Q request, Duration timeout) {
         CompletableFuture<S> answer = new CompletableFuture<>();
@@ -215,7 +219,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         return answer;
     }
 
-    /** Whether it takes no more requests. */
+    /** Returns whether the stream has ended and accepts no more requests. */
     synchronized boolean hasEnded() {
         return endedBy != null;
     }
@@ -224,7 +228,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         return wire != null && wire.isSent();
     }
 
-    // ------------------------------------------------------------------------------------------------------- its end
+    // ---------------------------------------------------------------------------------------------------- termination
 
     private void failed(Throwable thrown) {
         MillraceException failure = StatusTranslation.translate(thrown, address, isSent());
@@ -235,8 +239,9 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
     }
 
     /**
-     * What the end of the stream says of one request. It is about the whole stream, and whether the request was applied is unknown; but a
-     * message that was too large to be read ends the stream too, and is known by its size.
+     * Returns the error for a request that was in flight when the stream failed. The stream's error is not specific to
+     * the request, so the outcome is unknown. The exception is an oversized message, which also ends the stream and can
+     * be identified by its size.
      */
     private MillraceException ofUnanswered(Pending<S> request, MillraceException failure) {
         boolean tooLarge = failure.reason() == FailureReason.MESSAGE_TOO_LARGE;
@@ -251,38 +256,41 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         }
         return new MillraceException(
                 FailureReason.CONNECTION_LOST,
-                address + " has ended the stream before it answered: " + failure.getMessage(),
+                address + " closed the stream before responding: " + failure.getMessage(),
                 Map.of("address", address.toString()),
                 true,
                 failure.retryDelay().orElse(null),
                 failure);
     }
 
-    /** What the end of the stream says of a request that came too late for it: that of another was too large, not this one. */
+    /**
+     * Returns the error for a request that was submitted after the stream ended. A MESSAGE_TOO_LARGE error belongs to
+     * another request and is not passed on.
+     */
     private MillraceException ofUnsent(MillraceException end) {
         return end.reason() == FailureReason.MESSAGE_TOO_LARGE
                 ? new MillraceException(
                         FailureReason.CONNECTION_FAILED,
-                        address + " has just ended the stream: " + end.getMessage(),
+                        address + " has just closed the stream: " + end.getMessage(),
                         Map.of("address", address.toString()))
                 : ClientErrors.notSent(end);
     }
 
-    /** As a broker does that stops. */
+    /** Handles a normal end of the stream, as when the broker shuts down. */
     private void completed() {
         MillraceException failure = new MillraceException(
                 FailureReason.CONNECTION_LOST,
-                address + " has ended the stream before it answered",
+                address + " closed the stream before responding",
                 Map.of("address", address.toString()));
         end(failure, request -> failure, false);
     }
 
     /**
-     * Takes no more requests.
+     * Ends the stream and fails its pending requests.
      *
-     * @param failure of requests that come later
-     * @param ofUnanswered what to tell those that wait
-     * @param reached whether the broker could be reached
+     * @param failure the error for requests that are submitted later
+     * @param errorForPending returns the error for each pending request
+     * @param reached whether the broker was reachable
      */
     private void end(MillraceException failure, Function<Pending<S>, MillraceException> ofUnanswered, boolean reached) {
         List<Pending<S>> unanswered;
@@ -296,11 +304,11 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
                 request -> executor.execute(() -> request.answer().completeExceptionally(ofUnanswered.apply(request))));
     }
 
-    // ----------------------------------------------------------------------------------------------------------- time
+    // ------------------------------------------------------------------------------------------------------- timeouts
 
     /**
-     * By the machine's clock, as gRPC's deadlines. One timer, for the earliest; it is not moved when that request is answered, so that
-     * most cost no timer at all.
+     * Arms the timer for the earliest deadline. It uses the system clock, like gRPC deadlines. The timer is not
+     * rescheduled when that request completes, so most requests need no timer operation.
      */
     private void arm(long untilNanos) {
         if (!timerArmed || untilNanos - timerAtNanos < 0) {
@@ -317,7 +325,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         List<Pending<S>> lost = new ArrayList<>();
         synchronized (this) {
             if (endedBy != null || !timerArmed || timerAtNanos != atNanos) {
-                return; // an earlier one was armed since
+                return; // superseded by an earlier timer
             }
             timerArmed = false;
             long now = System.nanoTime();
@@ -348,22 +356,22 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
 
     private MillraceException noAnswer() {
         return new MillraceException(
-                FailureReason.NO_ANSWER,
-                "no answer from " + address + " in time",
+                FailureReason.NO_RESPONSE,
+                "timed out waiting for a response from " + address,
                 Map.of("address", address.toString()));
     }
 
     private void giveUp() {
         MillraceException failure;
         Wire<M> way;
-        synchronized (this) { // from now on nothing is sent, so what is said of that stays true
+        synchronized (this) { // no message is sent after this block, so the reported outcome stays correct
             way = wire;
             boolean sent = isSent();
             failure = sent
                     ? noAnswer()
                     : new MillraceException(
                             FailureReason.CONNECTION_FAILED,
-                            "cannot connect to " + address + " in time",
+                            "cannot connect to " + address + ": timed out",
                             Map.of("address", address.toString()));
             endedBy = failure;
         }
@@ -373,7 +381,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         }
     }
 
-    // ----------------------------------------------------------------------------------------- what the broker says
+    // ------------------------------------------------------------------------------------------------------ responses
 
     private final class Answers implements StreamObserver<A> {
         @Override
@@ -388,7 +396,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
                 }
             }
             if (request == null) {
-                return; // given up
+                return; // the request already timed out
             }
             observer.accept(true);
             if (kind.quick()) {

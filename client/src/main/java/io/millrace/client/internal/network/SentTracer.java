@@ -4,7 +4,10 @@ import io.grpc.Attributes;
 import io.grpc.ClientStreamTracer;
 import io.grpc.Metadata;
 
-/** Sees whether a call got a stream on a connection: before that, nothing can have reached the broker. */
+/**
+ * A gRPC tracer that records whether a call got a stream on a connection. Before that, nothing can have reached the
+ * broker.
+ */
 final class SentTracer extends ClientStreamTracer.Factory {
     private volatile boolean sent;
 

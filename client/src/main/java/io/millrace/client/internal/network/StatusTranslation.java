@@ -18,8 +18,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a failed gRPC call means. A Millrace broker says it in the status's details; without these the status is from gRPC
- * itself or from something between, and then all depends on whether the request was sent.
+ * The translator from gRPC errors to {@link MillraceException}s. A Millrace broker puts the error code in the status
+ * details. A status without details comes from gRPC itself or from a proxy, and its meaning depends on whether the
+ * request was sent.
  */
 public final class StatusTranslation {
     private static final String DOMAIN = "millrace";
@@ -29,7 +30,7 @@ public final class StatusTranslation {
     /**
      * Translates a failed call.
      *
-     * @param sent whether the request went out on a connection
+     * @param sent whether the request was written to a connection
      */
     static MillraceException translate(Throwable thrown, HostPort address, boolean sent) {
         Status status = Status.fromThrowable(thrown);
@@ -56,7 +57,10 @@ public final class StatusTranslation {
                 reason, describe(status), info.getMetadataMap(), reason.isOutcomeUnknown(), retryDelay, thrown);
     }
 
-    /** What an answer says of a part of its request, or a stream that goes on of one request. */
+    /**
+     * Translates an error that is embedded in a response and applies to one part of a request, or to one request of a
+     * stream.
+     */
     public static MillraceException translate(Error error) {
         Status.Code code = Status.fromCodeValue(error.getStatusCode()).getCode();
         FailureReason reason = reasonNamed(error.getReason().name(), code);
@@ -72,7 +76,7 @@ public final class StatusTranslation {
                 switch (status.getCode()) {
                     case UNAVAILABLE, CANCELLED, ABORTED ->
                         sent ? FailureReason.CONNECTION_LOST : FailureReason.CONNECTION_FAILED;
-                    case DEADLINE_EXCEEDED -> sent ? FailureReason.NO_ANSWER : FailureReason.CONNECTION_FAILED;
+                    case DEADLINE_EXCEEDED -> sent ? FailureReason.NO_RESPONSE : FailureReason.CONNECTION_FAILED;
                     case RESOURCE_EXHAUSTED -> FailureReason.OVERLOADED;
                     case INTERNAL, UNKNOWN -> sent ? FailureReason.CONNECTION_LOST : FailureReason.CONNECTION_FAILED;
                     default -> FailureReason.PROTOCOL_MISMATCH;
@@ -82,10 +86,10 @@ public final class StatusTranslation {
         String what =
                 switch (reason) {
                     case CONNECTION_FAILED -> "cannot connect to " + address;
-                    case CONNECTION_LOST -> "lost the connection to " + address + " before it answered";
-                    case NO_ANSWER -> "no answer from " + address + " in time";
+                    case CONNECTION_LOST -> "lost the connection to " + address + " before it responded";
+                    case NO_RESPONSE -> "timed out waiting for a response from " + address;
                     case OVERLOADED -> address + " is overloaded";
-                    default -> address + " does not answer as a Millrace broker";
+                    default -> address + " is not a compatible Millrace broker";
                 };
         return new MillraceException(
                 reason, what + ": " + detail(status, sent), metadata, reason.isOutcomeUnknown(), null, thrown);
@@ -97,7 +101,7 @@ public final class StatusTranslation {
                 return reason;
             }
         }
-        // A newer broker's. Its status code says at least whether to try again.
+        // An error code from a newer broker. The gRPC status code still indicates whether to retry.
         return code == Status.Code.UNAVAILABLE ? FailureReason.OUTCOME_UNKNOWN : FailureReason.PROTOCOL_MISMATCH;
     }
 
@@ -107,22 +111,22 @@ public final class StatusTranslation {
     }
 
     private static String detail(Status status, boolean sent) {
-        // gRPC's own words for this are a page about its balancer.
-        return status.getCode() == Status.Code.DEADLINE_EXCEEDED && !sent ? "no connection in time" : rootOf(status);
+        // gRPC's own message for this case is a long dump of its load balancer state.
+        return status.getCode() == Status.Code.DEADLINE_EXCEEDED && !sent ? "timed out" : rootOf(status);
     }
 
-    /** The innermost cause says it best: "Connection refused" and not "io exception". */
+    /** Describes the root cause, which is the most specific: "Connection refused" rather than "io exception". */
     private static String rootOf(Status status) {
         Throwable cause = status.getCause();
         while (cause != null && cause.getCause() != null && cause.getCause() != cause) {
             cause = cause.getCause();
         }
         if (cause instanceof UnknownHostException) {
-            return "no such host"; // Its message is the name alone.
+            return "no such host"; // The exception's message is only the host name.
         }
         if (cause instanceof ConnectException
                 && String.valueOf(cause.getMessage()).endsWith("Connection refused")) {
-            return "connection refused"; // Netty adds the system call and its number.
+            return "connection refused"; // Netty's message adds the system call and errno.
         }
         String message = cause == null ? null : cause.getMessage();
         return message == null ? describe(status) : message;
@@ -136,7 +140,7 @@ public final class StatusTranslation {
         try {
             return detail.is(type) ? detail.unpack(type) : null;
         } catch (InvalidProtocolBufferException e) {
-            // Not what it says it is: as if it were not there.
+            // Ignore a malformed detail.
             return null;
         }
     }

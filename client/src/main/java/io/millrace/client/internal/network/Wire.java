@@ -1,20 +1,21 @@
 package io.millrace.client.internal.network;
 
 /**
- * What carries the messages of one stream to a broker, and its answers back to whoever opened it.
+ * The transport of one request stream. It carries messages to a broker and delivers the responses to the observer that
+ * opened it.
  *
- * @param <M> messages
+ * @param <M> the type of outgoing messages
  */
 interface Wire<M> {
-    /** Puts a message in line. Does not block. */
+    /** Queues a message without blocking. */
     void add(M message);
 
-    /** Sends what is in line. Does not block; nothing is sent without it. */
+    /** Sends the queued messages without blocking. Messages may stay queued until this is called. */
     void flush();
 
-    /** Whether anything may have reached the broker. */
+    /** Returns whether any message may have reached the broker. */
     boolean isSent();
 
-    /** Nobody waits for answers any more. */
+    /** Aborts the stream because no more responses are wanted. */
     void cancel(String why);
 }

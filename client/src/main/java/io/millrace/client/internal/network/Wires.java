@@ -9,8 +9,8 @@ import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.common.HostPort;
 import io.millrace.protocol.link.ChannelLoop;
-import io.millrace.protocol.v1.GetLinkRequest;
-import io.millrace.protocol.v1.GetLinkResponse;
+import io.millrace.protocol.v1.GetNativeEndpointRequest;
+import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -28,15 +28,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** Opens the way for streams: a link, where the broker has a port for that and it can be reached; else gRPC. Thread-safe. */
+/**
+ * The factory for stream transports. It uses the native protocol if the broker advertises a reachable native port, and
+ * gRPC otherwise. Thread-safe.
+ */
 public final class Wires implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Wires.class);
 
-    /** A port behind a firewall does not answer at all. */
+    /** Kept short, because a port behind a firewall never responds. */
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(2);
-    /** So long it is not tried again then: each stream would wait for nothing. */
+    /**
+     * How long a native port is skipped after a connect timeout. Every new stream would otherwise wait for the timeout
+     * again.
+     */
     private static final long AVOIDED_NANOS = TimeUnit.MINUTES.toNanos(10);
-    /** If the broker does not say where its port is for so long, it would not answer anything else either. */
+    /** The timeout for looking up the native port. A broker that takes longer would not serve other requests either. */
     private static final Duration QUESTION_TIMEOUT = Duration.ofSeconds(10);
 
     /** The size limit of one response from a broker. */
@@ -44,23 +50,23 @@ public final class Wires implements AutoCloseable {
 
     private final Executor executor;
 
-    /** Since when nobody has answered at the port for links. */
+    /** When connecting to each broker's native port last timed out. */
     private final Map<HostPort, Long> silentSinceNanos = new ConcurrentHashMap<>();
 
     private @Nullable ChannelLoop loop;
     private boolean closed;
 
-    /** @param executor for what may block */
+    /** @param executor runs tasks that may block */
     Wires(Executor executor) {
         this.executor = executor;
     }
 
     /**
-     * Opens the way for one stream; does not block.
+     * Opens the transport for one stream without blocking.
      *
-     * @param channel to the broker
-     * @param answers hears answers and the end of the stream
-     * @return never fails
+     * @param channel the gRPC channel to the broker
+     * @param responses receives the responses and the end of the stream
+     * @return a stage that never fails
      */
     <M extends MessageLite, A> CompletionStage<Wire<M>> open(
             Channel channel,
@@ -78,22 +84,25 @@ public final class Wires implements AutoCloseable {
                     if (failure == null) {
                         return wire;
                     }
-                    LOG.debug("No link to {}", broker, failure);
+                    LOG.debug("No native connection to {}; falling back to gRPC", broker, failure);
                     return new GrpcWire<>(method, channel, answers);
                 });
     }
 
-    /** Fails if the broker has none, as one of an earlier version. */
-    private static CompletableFuture<GetLinkResponse> linkOf(Channel channel) {
-        CompletableFuture<GetLinkResponse> link = new CompletableFuture<>();
+    /**
+     * Looks up the broker's native endpoint. Fails if the broker does not support the native protocol, as in an older
+     * version.
+     */
+    private static CompletableFuture<GetNativeEndpointResponse> linkOf(Channel channel) {
+        CompletableFuture<GetNativeEndpointResponse> link = new CompletableFuture<>();
         ClientCalls.asyncUnaryCall(
                 channel.newCall(
-                        MessageServiceGrpc.getGetLinkMethod(),
+                        MessageServiceGrpc.getGetNativeEndpointMethod(),
                         CallOptions.DEFAULT.withDeadlineAfter(QUESTION_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)),
-                GetLinkRequest.getDefaultInstance(),
-                new StreamObserver<GetLinkResponse>() {
+                GetNativeEndpointRequest.getDefaultInstance(),
+                new StreamObserver<GetNativeEndpointResponse>() {
                     @Override
-                    public void onNext(GetLinkResponse answer) {
+                    public void onNext(GetNativeEndpointResponse answer) {
                         link.complete(answer);
                     }
 
@@ -110,14 +119,14 @@ public final class Wires implements AutoCloseable {
 
     private <M extends MessageLite, A> CompletionStage<Wire<M>> connect(
             HostPort broker,
-            GetLinkResponse where,
+            GetNativeEndpointResponse where,
             MethodDescriptor<M, A> method,
             Parser<A> parser,
             StreamObserver<A> answers) {
         if (where.getPort() == 0) {
             return CompletableFuture.failedFuture(new IOException("the broker advertises no native port"));
         }
-        InetSocketAddress address = new InetSocketAddress(broker.host(), where.getPort()); // which may ask DNS
+        InetSocketAddress address = new InetSocketAddress(broker.host(), where.getPort()); // may block on DNS
         String name = String.valueOf(method.getBareMethodName());
         CompletableFuture<Wire<M>> established =
                 new CompletableFuture<Wire<M>>().orTimeout(CONNECT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
@@ -159,7 +168,7 @@ public final class Wires implements AutoCloseable {
                 known = new ChannelLoop(ChannelLoop.Tick.NONE, trouble -> LOG.atLevel(
                                 trouble instanceof Error ? Level.ERROR : Level.DEBUG)
                         .setCause(trouble)
-                        .log("A connection ends"));
+                        .log("Native connection closed after an error"));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -169,7 +178,7 @@ public final class Wires implements AutoCloseable {
         return known;
     }
 
-    /** Closes all links. */
+    /** Closes all native connections. */
     @Override
     public synchronized void close() {
         closed = true;

@@ -14,8 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A producer's patience with a topic that does not exist: applications are often started before whoever creates their topics. It is counted from the
- * first send, and not for each, so a wrong name costs it once. A topic that was written to and is gone is not waited for. Thread-safe.
+ * A producer's wait for a topic that does not exist yet. Applications often start before their topics are created. The
+ * timeout runs from the first send to the topic, not per send, so a misspelled name delays the application only once.
+ * The producer does not wait for a topic that was deleted after a successful write. Thread-safe.
  */
 final class AwaitedTopic {
     private static final Logger LOG = LoggerFactory.getLogger(AwaitedTopic.class);
@@ -38,14 +39,15 @@ final class AwaitedTopic {
         this.sinceNanos = timers.nanoTime();
     }
 
-    /** A batch was acknowledged. */
+    /** Records that a batch was acknowledged, which proves that the topic existed. */
     void written() {
         written = true;
     }
 
     /**
-     * For one send or batch, when it begins: which of its failures only say that the topic is not there yet. That others are acknowledged meanwhile changes
-     * nothing, since the broker that it asks may be behind.
+     * Returns a predicate for the errors that only mean that the topic has not been created yet. Call it when a send or
+     * batch starts. Later acknowledgements of other batches do not affect the predicate, because the broker that
+     * receives this request may have stale metadata.
      */
     Predicate<MillraceException> notYet() {
         return written ? failure -> false : this::isToCome;
@@ -57,16 +59,16 @@ final class AwaitedTopic {
                 && timers.nanoTime() - sinceNanos < patience.toNanos();
     }
 
-    /** Succeeds when it is time to ask again. */
+    /** Returns a future that completes when it is time to retry. */
     CompletableFuture<Boolean> pause() {
         int count = pauses.incrementAndGet();
         if (count == 1) {
-            LOG.warn("There is no topic '{}': waiting up to {} ms for it to be created", name, patience.toMillis());
+            LOG.warn("Topic '{}' does not exist; waiting up to {} ms for it to be created", name, patience.toMillis());
         }
         CompletableFuture<Boolean> over = new CompletableFuture<>();
         Duration pause = retryPolicy.backoff(count, random);
         timers.schedule(pause, () -> over.complete(true));
-        // The timers end with the client: a send that waits then has to hear of that.
+        // Closing the client cancels its timers. The fallback timeout lets a waiting send notice that.
         return over.completeOnTimeout(true, pause.plusSeconds(1).toMillis(), TimeUnit.MILLISECONDS);
     }
 }

@@ -1,9 +1,9 @@
 package io.millrace.client.internal.producer;
 
 /**
- * How one partition's batches are numbered for an idempotent producer, so that the partition knows a batch that is sent
- * again. A partition keeps its id until its epochs are used up: another one in the middle would be another sequence. Guarded
- * by its {@link PartitionQueue}.
+ * The producer id, epoch and next sequence number of one partition of an idempotent producer. The leader uses them to
+ * detect retried batches. A partition keeps its producer id until the epochs are exhausted, because a new id starts an
+ * unrelated sequence. Guarded by its {@link PartitionAccumulator}.
  */
 final class BatchNumbers {
     static final long NO_PRODUCER = -1;
@@ -17,27 +17,27 @@ final class BatchNumbers {
         return producerId == NO_PRODUCER;
     }
 
-    /** The id that must not be used here any more; {@link #NO_PRODUCER} if there is none. */
+    /** Returns the producer id that this partition must no longer use, or {@link #NO_PRODUCER} if there is none. */
     long exhaustedProducerId() {
         return exhaustedProducerId;
     }
 
-    /** Begins the sequence of this id. */
+    /** Starts a new sequence with the given producer id. */
     void begin(long newProducerId) {
         producerId = newProducerId;
         epoch = 0;
         nextSequence = 0;
     }
 
-    /** Gives a batch the next numbers. */
+    /** Assigns the producer id, the epoch and the next sequence numbers to a batch. */
     void number(ProducerBatch batch) {
         batch.number(producerId, epoch, nextSequence);
         nextSequence = nextSequence + batch.recordCount() & Integer.MAX_VALUE;
     }
 
     /**
-     * Begins the next epoch: whatever of earlier ones is still on its way will be refused, once a batch of this one is
-     * written.
+     * Starts the next epoch. Once a batch of the new epoch is written, the leader rejects any batch of an earlier epoch
+     * that is still in flight.
      */
     void beginEpoch() {
         nextSequence = 0;
@@ -48,7 +48,9 @@ final class BatchNumbers {
         }
     }
 
-    /** Another id is needed: the partition knows of a later epoch of this one than we do. */
+    /**
+     * Discards the producer id, for example because the leader has seen a later epoch of it. A new id is then needed.
+     */
     void abandonProducerId() {
         exhaustedProducerId = producerId;
         producerId = NO_PRODUCER;

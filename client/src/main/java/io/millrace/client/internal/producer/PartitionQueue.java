@@ -29,35 +29,38 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The records of one partition on their way, in the order in which they were sent. Several batches are under way at a time,
- * each repeated until it is decided; {@link SendWindow} keeps their order.
+ * The unacknowledged records of one partition, in send order. It groups them into batches and sends those. Several
+ * batches can be in flight, and each is retried until it completes. {@link SendWindow} preserves their order.
  */
 final class PartitionQueue {
-    /** What the queue asks of its producer. */
+    /** The producer that owns the accumulator. */
     interface Owner {
-        /** The producer's id, other than {@code exhausted}, or a failure in about this time. */
+        /** Returns a producer id other than {@code exhausted}. The future fails after roughly the given timeout. */
         CompletableFuture<Long> producerId(long exhausted, Duration timeout);
 
-        /** Nobody sends any more: there is no company to wait for. */
+        /** Returns whether the producer accepts no more records, so that lingering is pointless. */
         boolean isClosed();
 
-        /** Nothing leaves any more. */
+        /** Returns whether the producer has stopped sending batches. */
         boolean isAbandoned();
 
-        /** The batch was acknowledged; its room in the buffer is free. */
+        /** Signals that the batch was acknowledged, which frees its buffer space. */
         void acknowledged(ProducerBatch batch, Reply<ProduceResponse> reply);
 
-        /** The batch was given up; its room in the buffer is free. */
+        /** Signals that the batch failed permanently, which frees its buffer space. */
         void failed(ProducerBatch batch);
 
-        /** The record could not be put into a batch, which it has not heard yet; its room in the buffer is free. */
+        /**
+         * Signals that the record could not be added to a batch, which frees its buffer space. Its callback has not
+         * been called yet.
+         */
         void notTaken(Taken record, MillraceException failure);
 
-        /** A record has failed, which has been told, and by the settings it is the last. */
+        /** Stops the producer after a failure was reported and {@code stopOnFailure} is set. */
         void stop();
     }
 
-    /** A record that has its room in the buffer. */
+    /** A record for which buffer space has been reserved. */
     record Taken(ProducerRecord record, int bufferBytes, SendCallback outcome) {}
 
     private static final long NO_ID = -1;
@@ -78,29 +81,29 @@ final class PartitionQueue {
     private final SendWindow window;
     private final Steps sends = new Steps(this, this::nextSend);
     private final Steps completions = new Steps(this, this::nextCompletion);
-    /** Who sends just now, which may be the application's. */
+    /** The thread that is currently sending, which may be an application thread. */
     private volatile @Nullable Thread sender;
-    /** Who tells outcomes just now: whatever comes after them waits for him. */
+    /** The thread that is currently running send callbacks. All later callbacks wait for it. */
     private volatile @Nullable Thread teller;
 
     private final List<Waiter> waiters = new ArrayList<>();
     private @Nullable ProducerBatch open;
-    /** So large the next one will probably be. */
+    /** The size of the previous batch, used as an estimate for the next. */
     private int lastBatchBytes;
 
-    /** What is taken now was sent after a record that could not be. */
+    /** Set after an append failed with {@code stopOnFailure}. All later records are then rejected. */
     private boolean takesNoMore;
 
     private long recordsAppended;
     private long recordsDone;
-    /** Records up to here leave without waiting for company. */
+    /** Records up to this count are sent without lingering. */
     private long flushUntilRecord;
-    /** Waits for the producer's id, or has it and is to be sent before any other. */
+    /** The batch that is waiting for a producer id. Once the id arrives, it is sent before any other batch. */
     private @Nullable Sending needsId;
 
     private boolean idAsked;
 
-    /** Why that one still waits, if it has asked in vain. */
+    /** The error of the last failed producer id request for that batch, if any. */
     private @Nullable MillraceException idTrouble;
 
     PartitionQueue(
@@ -125,12 +128,12 @@ final class PartitionQueue {
         this.window = new SendWindow(settings.maxInFlight(), settings.stopAtFailure(), numbers);
     }
 
-    /** Takes a record that has its room in the buffer; outcomes are told in the order of the appends. */
+    /** Appends a record whose buffer space is reserved. Callbacks run in append order. */
     void append(Taken record) {
         append(List.of(record));
     }
 
-    /** The same with several, which leave together, as far as they fit into one batch. */
+    /** Appends several records, which are sent together as far as they fit into one batch. */
     void append(List<Taken> records) {
         boolean begun = false;
         List<Runnable> refusals = List.of();
@@ -138,7 +141,7 @@ final class PartitionQueue {
             for (Taken record : records) {
                 try {
                     begun |= add(record);
-                } catch (RuntimeException | Error e) { // want of memory
+                } catch (RuntimeException | Error e) { // out of memory
                     takesNoMore |= settings.stopAtFailure();
                     refusals = refusals.isEmpty() ? new ArrayList<>() : refusals;
                     refusals.add(() -> owner.notTaken(record, ClientErrors.notSent(Futures.failure(e))));
@@ -205,7 +208,7 @@ final class PartitionQueue {
         return given == null ? timers.currentTimeMillis() : given;
     }
 
-    /** Whether it is the first of a batch: else nothing has changed that could be sent. */
+    /** Adds a record and returns whether it started a new batch. If it did not, nothing new is ready to send. */
     private boolean add(Taken taken) {
         if (takesNoMore) {
             throw ProducerErrors.closed();
@@ -236,7 +239,7 @@ final class PartitionQueue {
         sendWhatIsDue();
     }
 
-    /** Records without keys go elsewhere for a while: what is there leaves as it is. */
+    /** Closes the open batch because the sticky partitioner has switched to another partition. */
     void turnIsOver() {
         synchronized (this) {
             closeBatch();
@@ -244,7 +247,10 @@ final class PartitionQueue {
         sendWhatIsDue();
     }
 
-    /** Completes, never with a failure, when everything that was appended before is decided; sends it without lingering. */
+    /**
+     * Sends all appended records without lingering. The future completes, never exceptionally, when all of them are
+     * acknowledged or have failed.
+     */
     CompletableFuture<@Nullable Void> flush() {
         CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
         synchronized (this) {
@@ -259,17 +265,20 @@ final class PartitionQueue {
         return done;
     }
 
-    /** Whether this thread is telling the application what has become of records. */
+    /** Returns whether the given thread is currently running this partition's send callbacks. */
     boolean isToldBy(Thread thread) {
         return teller == thread;
     }
 
-    /** Whether everything that was appended is decided, and told. */
+    /** Returns whether all appended records have completed and their callbacks have run. */
     synchronized boolean isDone() {
         return recordsDone == recordsAppended;
     }
 
-    /** Fails everything that is not decided: what never left surely, what is on its way with an unknown outcome. */
+    /**
+     * Fails all incomplete batches. Unsent batches are definitely not written; in-flight batches have an unknown
+     * outcome.
+     */
     void abandon() {
         synchronized (this) {
             giveUp();
@@ -283,13 +292,15 @@ final class PartitionQueue {
         window.abandon();
     }
 
-    /** For the client's own threads. */
+    /** Sends ready batches and runs callbacks. Only for the client's own threads. */
     private void proceed() {
         sends.run();
         completions.run();
     }
 
-    /** For the application's: what has been decided it hears on another, since it may hold locks. */
+    /**
+     * Sends ready batches on an application thread. Callbacks run on another thread, because the caller may hold locks.
+     */
     private void sendWhatIsDue() {
         sends.run();
         if (isAnyDecided()) {
@@ -304,7 +315,7 @@ final class PartitionQueue {
     // ---------------------------------------------------------------------------------------------------------- sends
 
     private @Nullable Runnable nextSend() {
-        if (owner.isAbandoned()) { // this may have been appended just then
+        if (owner.isAbandoned()) { // a record may have been appended concurrently
             giveUp();
             return null;
         }
@@ -344,8 +355,8 @@ final class PartitionQueue {
     }
 
     /**
-     * Full ones leave while others are under way; one that is not had better grow meanwhile (as Nagle's segments do), unless somebody waits
-     * for all that is there.
+     * Closes the open batch if it is ready to send. Full batches are sent while others are in flight. A partial batch
+     * keeps growing instead, as in Nagle's algorithm, unless a flush is waiting for it.
      */
     private void closeBatchIfDue() {
         ProducerBatch batch = open;
@@ -376,8 +387,8 @@ final class PartitionQueue {
     }
 
     private void askProducerId(Duration timeout) {
-        // Who joins another partition's question may have less time than that; but an answer that says why there is
-        // none is better.
+        // A request started by another partition may outlast this timeout. The margin lets a specific error arrive
+        // before the generic timeout.
         CompletableFuture<Long> id = owner.producerId(exhaustedProducerId(), timeout)
                 .copy()
                 .completeOnTimeout(NO_ID, timeout.plus(ANSWER_MARGIN).toMillis(), TimeUnit.MILLISECONDS);
@@ -396,8 +407,7 @@ final class PartitionQueue {
     private MillraceException noId() {
         return new MillraceException(
                 FailureReason.CONTROLLER_UNAVAILABLE,
-                "not sent: no broker has given this producer an id within "
-                        + settings.deliveryTimeout().toMillis() + " ms",
+                "record was not sent: timed out after " + settings.deliveryTimeout().toMillis() + " ms waiting for a producer id",
                 Map.of());
     }
 
@@ -417,7 +427,7 @@ final class PartitionQueue {
     private void failedWithoutId(MillraceException failure) {
         synchronized (this) {
             Sending waiting = needsId;
-            // Another partition may have asked, long before, and in vain: then its own question is still to come.
+            // The failed request may be one that another partition started much earlier, so try once more.
             if (waiting != null && idTrouble == null && failure.reason().isRetriable()) {
                 idTrouble = ClientErrors.notSent(failure);
             } else if (waiting != null) {
@@ -442,7 +452,7 @@ final class PartitionQueue {
         Bytes bytes;
         try {
             bytes = sending.batch.encoded();
-        } catch (RuntimeException | Error e) { // want of memory, or a codec's library that cannot be loaded
+        } catch (RuntimeException | Error e) { // out of memory, or the codec's library cannot be loaded
             ended(() -> window.failed(sending, ClientErrors.notSent(Futures.failure(e))));
             return;
         }
@@ -465,7 +475,7 @@ final class PartitionQueue {
                 },
                 failure -> {
                     if (failure.reason() == FailureReason.COMPRESSION_NOT_ALLOWED) {
-                        // With what instead, the next attempt has to know.
+                        // Refresh the metadata first, so that the next attempt knows the allowed codecs.
                         var unused = calls.metadata()
                                 .refresh(topic)
                                 .whenComplete((known, thrown) -> ended(() -> window.failed(sending, failure)));
@@ -490,7 +500,7 @@ final class PartitionQueue {
         synchronized (this) {
             outcome.run();
         }
-        if (Thread.currentThread() == sender) { // it is decided already
+        if (Thread.currentThread() == sender) { // the send completed synchronously
             calls.executor().execute(this::proceed);
         } else {
             proceed();
@@ -505,7 +515,7 @@ final class PartitionQueue {
     }
 
     private void complete(Sending decided) {
-        sends.run(); // there is room in the window now; and who hears of the outcomes may take his time
+        sends.run(); // refill the window first, because the callbacks may be slow
         ProducerBatch batch = decided.batch;
         Reply<ProduceResponse> reply = decided.reply();
         teller = Thread.currentThread();
@@ -537,7 +547,10 @@ final class PartitionQueue {
         }
     }
 
-    /** What a record takes of the buffer: its bytes, and a batch's header for what is kept about it on the heap. */
+    /**
+     * Returns the buffer space that a record needs: its size plus one batch header, which accounts for its heap
+     * overhead.
+     */
     static long bufferBytesOf(ProducerRecord record) {
         return RecordBatchBuilder.sizeOfBatchOf(record.key(), record.value(), record.headers());
     }

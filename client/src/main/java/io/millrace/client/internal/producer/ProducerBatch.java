@@ -20,7 +20,10 @@ import java.util.Map;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Records of one partition that travel together, and who is to hear of them. Guarded by its {@link PartitionQueue}. */
+/**
+ * The records of one partition that are sent together, with their callbacks. Guarded by its
+ * {@link PartitionAccumulator}.
+ */
 final class ProducerBatch {
     private static final int RECORDS_EXPECTED = 16;
     /** The key in an error's metadata that identifies the record for which the broker rejected a batch. */
@@ -29,11 +32,14 @@ final class ProducerBatch {
     final long createdNanos;
     private final int sizeMax;
     private final BatchCompression compression;
-    /** What the topic takes; asked when the batch is encoded. */
+    /** Supplies the codecs that the topic allows. Evaluated when the batch is encoded. */
     private final Supplier<CompressionTypes> types;
 
     private RecordBatchBuilder builder;
-    /** For each record. Not objects of their own: there may be hundreds of thousands on their way. */
+    /**
+     * One callback per record. Parallel arrays avoid an object per record, of which hundreds of thousands may be
+     * pending.
+     */
     private final ArrayList<SendCallback> outcomes = new ArrayList<>(RECORDS_EXPECTED);
 
     private long[] timestampsMillis = new long[RECORDS_EXPECTED];
@@ -44,10 +50,10 @@ final class ProducerBatch {
     private short epoch;
     private int baseSequence;
     private @Nullable Bytes encoded;
-    /** It was encoded by what is known no more. */
+    /** Whether the encoded bytes use outdated sequence numbers or an outdated codec. */
     private boolean outdated;
 
-    /** @param sizeExpected in bytes, about */
+    /** @param sizeExpected the estimated size in bytes */
     ProducerBatch(
             int sizeMax,
             int sizeExpected,
@@ -62,14 +68,14 @@ final class ProducerBatch {
     }
 
     /**
-     * Takes the record, if there is room for it.
+     * Appends the record if it fits.
      *
-     * @param recordBufferBytes what it takes of the producer's buffer until this batch is done
-     * @param outcome is told what becomes of it
-     * @return false if there is not
+     * @param recordBufferBytes the producer buffer space that the record occupies until this batch completes
+     * @param callback receives the record's result
+     * @return false if the batch is full
      */
     boolean tryAppend(ProducerRecord record, long timestampMillis, int recordBufferBytes, SendCallback outcome) {
-        makeRoom(); // first: whatever is in the batch must have somebody to tell
+        makeRoom(); // allocate first, so that no record is ever in the batch without its callback
         if (!builder.tryAppend(timestampMillis, record.key(), record.value(), record.headers())) {
             return false;
         }
@@ -103,7 +109,7 @@ final class ProducerBatch {
         return outcomes.size();
     }
 
-    /** Without compression. */
+    /** Returns the uncompressed size. */
     int sizeBytes() {
         return builder.sizeInBytes();
     }
@@ -112,7 +118,10 @@ final class ProducerBatch {
         return bufferBytes;
     }
 
-    /** Numbers it for an idempotent producer, before it is encoded, or anew if it was surely not written under other numbers. */
+    /**
+     * Sets the producer id, epoch and base sequence of an idempotent producer. May be called again only if the batch
+     * was definitely not written with its previous sequence.
+     */
     void number(long producer, short producerEpoch, int sequence) {
         producerId = producer;
         epoch = producerEpoch;
@@ -121,7 +130,7 @@ final class ProducerBatch {
         encodeAnew();
     }
 
-    /** It was surely not written, and is to be encoded by what is known next time. */
+    /** Forces re-encoding before the next attempt. The batch must definitely not have been written. */
     void encodeAnew() {
         outdated = encoded != null;
     }
@@ -130,12 +139,17 @@ final class ProducerBatch {
         return numbered;
     }
 
-    /** It was surely not written under these, and is to get others. */
+    /**
+     * Clears the sequence, so that a new one is assigned. The batch must definitely not have been written with the old
+     * one.
+     */
     void forgetNumbers() {
         numbered = false;
     }
 
-    /** The encoded batch, the same at every attempt; nothing can be appended after the first time. */
+    /**
+     * Returns the encoded batch, which is identical for every attempt. No records can be appended after the first call.
+     */
     Bytes encoded() {
         Bytes before = encoded;
         if (before != null && !outdated) {
@@ -163,13 +177,13 @@ final class ProducerBatch {
     }
 
     /**
-     * Two batches of half the records each, in order.
+     * Splits the batch into two halves, preserving the record order.
      *
-     * @throws IllegalStateException if there is only one record
+     * @throws IllegalStateException if the batch has only one record
      */
     List<ProducerBatch> split() {
         if (recordCount() < 2) {
-            throw new IllegalStateException("one record cannot be split");
+            throw new IllegalStateException("cannot split a batch with a single record");
         }
         Bytes whole = encoded();
         int halfBytes = whole.size() / 2;
@@ -183,7 +197,7 @@ final class ProducerBatch {
             half.add(timestampsMillis[index], outcomes.get(index));
             index++;
         }
-        // The buffer counts records, which both halves share out; to the byte only their sum matters.
+        // Only the sum of the two reservations has to be exact.
         first.bufferBytes = bufferBytes / 2;
         second.bufferBytes = bufferBytes - first.bufferBytes;
         return List.of(first, second);
@@ -191,7 +205,7 @@ final class ProducerBatch {
 
     private static void append(RecordBatchBuilder to, StoredRecord record) {
         if (!to.tryAppend(record.timestampMillis(), record.key(), record.value(), record.headers())) {
-            throw new IllegalStateException("a record does not fit where it did before");
+            throw new IllegalStateException("a record no longer fits into its batch after re-encoding");
         }
     }
 
@@ -213,7 +227,7 @@ final class ProducerBatch {
         return switch (response.getFlushPolicy()) {
             case COMMIT -> FlushPolicy.When.COMMIT;
             case INTERVAL -> FlushPolicy.When.INTERVAL;
-            case OS, UNRECOGNIZED -> FlushPolicy.When.OS; // of a later version: it promises whatever it promises
+            case OS, UNRECOGNIZED -> FlushPolicy.When.OS; // a policy from a later version: assume the weakest guarantee
         };
     }
 

@@ -22,7 +22,7 @@ final class ProducerErrors {
 
     static MillraceException expiredBeforeSend(String topic, int partition, Duration deliveryTimeout) {
         return new MillraceException(
-                FailureReason.DEADLINE_PASSED,
+                FailureReason.REQUEST_TIMED_OUT,
                 "The record was not sent: earlier records for " + topic + "-" + partition + " took longer than "
                         + deliveryTimeout.toMillis() + " ms (deliveryTimeout)",
                 Map.of("topic", topic, "partition", Integer.toString(partition)));

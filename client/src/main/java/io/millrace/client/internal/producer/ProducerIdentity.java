@@ -8,7 +8,9 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** The id that the cluster gave a producer; asked for when the first batch is sent. Thread-safe. */
+/**
+ * The producer id that the cluster assigned to a producer. It is requested when the first batch is sent. Thread-safe.
+ */
 final class ProducerIdentity {
     private final Calls calls;
     private final Duration attemptTimeout;
@@ -20,10 +22,10 @@ final class ProducerIdentity {
     }
 
     /**
-     * The id, or the failure to get one; after a failure the next call asks again.
+     * Returns the producer id, and requests one if necessary. After a failure, the next call sends a new request.
      *
-     * @param exhausted an id that is of no use any more: another one is got then
-     * @param timeout for getting one, unless somebody else has asked before
+     * @param exhausted an id that can no longer be used; if it is the current id, a new one is requested
+     * @param timeout the timeout of a new request; it does not apply to a request that is already in flight
      */
     CompletableFuture<Long> get(long exhausted, Duration timeout) {
         CompletableFuture<Long> asked = new CompletableFuture<>();
@@ -35,7 +37,7 @@ final class ProducerIdentity {
             id = asked;
         }
         Futures.then(
-                // An attempt without an answer costs an id, of which there are enough.
+                // Safe to retry: a lost response only wastes an id.
                 calls.call(new Calls.Request<>(
                         MessageServiceGrpc.getInitProducerMethod(),
                         InitProducerRequest.getDefaultInstance(),

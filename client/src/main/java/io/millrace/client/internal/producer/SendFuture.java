@@ -6,7 +6,7 @@ import io.millrace.client.producer.SendCallback;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** What became of a record, for those who want a future of it. */
+/** A send callback that exposes the result as a future. */
 final class SendFuture extends CompletableFuture<RecordPosition> implements SendCallback {
     @Override
     public void completed(@Nullable RecordPosition position, @Nullable MillraceException failure) {

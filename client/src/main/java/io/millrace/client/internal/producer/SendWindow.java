@@ -13,28 +13,31 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One partition's closed batches in their order: says which to send, and what an answer means for it and for those behind it.
- * Decides only; guarded by its {@link PartitionQueue}.
+ * The closed batches of one partition, in order. It decides which batch to send next, and what a response means for
+ * that batch and the ones behind it. It does no I/O and is guarded by its {@link PartitionAccumulator}.
  *
  * <pre>
- *                    ┌───── under new numbers ──────┐
- *                    ▼                              │
- *  closed ──▶ READY ──▶ ON_ITS_WAY ──▶ FAILED ──────┴──▶ DECIDED ──▶ out of the window, in order
- *              ▲            │  └─────── acknowledged ──────▲
- *              └── HELD ◀───┘ arrived before the one before it
+ *              ┌─────── new sequence ───────┐
+ *              ▼                            │
+ * closed ──▶ READY ──▶ IN_FLIGHT ──▶ FAILED ┴──▶ COMPLETED ──▶ leaves the window, in order
+ *              ▲         │   └─── acknowledged ──────▲
+ *              └─ HELD ◀─┘ arrived before its predecessor
  * </pre>
  *
- * <p>Numbered batches rest on one rule of the partition: it takes none without the one before it in the sequence. So
+ * <p>Batches with sequence numbers rely on one rule: the leader never accepts a batch before its predecessor.
+ * Therefore:
+ *
  * <ul>
- *   <li>a batch that is refused because one before it has not arrived is held until that one is decided, and sent again under
- *       the same numbers;
- *   <li>when a batch has failed and was surely not written, none behind it was, whatever became of their attempts. When all of
- *       these have ended, an epoch begins, and those that have not failed for reasons of their own go out under new numbers;
- *   <li>when a batch has failed and may have been written, one behind it that may have been written as well fails with it:
- *       under new numbers it might be there twice.
+ *   <li>A batch that is rejected because its predecessor has not arrived is held until the predecessor completes. It is
+ *       then resent with the same sequence.
+ *   <li>If a failed batch was definitely not written, neither was any batch behind it, regardless of their own
+ *       outcomes. Once none of them is in flight, a new epoch starts. Those that did not fail for their own reasons are
+ *       resent with new sequences.
+ *   <li>If a failed batch may have been written, a batch behind it that may also have been written fails too. Resending
+ *       it with a new sequence could duplicate it.
  * </ul>
  *
- * <p>Batches without numbers do not depend on each other.
+ * <p>Batches without sequence numbers are independent of each other.
  */
 final class SendWindow {
     private enum State {
@@ -45,19 +48,19 @@ final class SendWindow {
         DECIDED
     }
 
-    /** A batch that has left, or is about to. */
+    /** The send state of one batch in the window. */
     static final class Sending {
         final ProducerBatch batch;
         private State state = State.READY;
         private @Nullable Reply<ProduceResponse> reply;
         private @Nullable MillraceException failure;
-        /** Some attempt under its present numbers may have written it. */
+        /** Whether an attempt with the current sequence may have been written. */
         private boolean maybeWritten;
-        /** Nothing before it was undecided when it was sent: what is said about its numbers is the last word. */
+        /** Whether all earlier batches were complete when this one was sent. If so, a sequence error is final. */
         private boolean sentFirst;
-        /** Its numbers were refused before, and it has got others. */
+        /** Whether the batch already got a new sequence after its first one was rejected. */
         private boolean renumbered;
-        /** The topic does not take what it was compressed with, and it has been compressed otherwise. */
+        /** Whether the batch was already recompressed because the topic does not allow its codec. */
         private boolean recompressed;
 
         private boolean failedBefore;
@@ -66,20 +69,20 @@ final class SendWindow {
             this.batch = batch;
         }
 
-        /** Null unless it was acknowledged. */
+        /** Returns the acknowledgement, or null if there is none. */
         @Nullable Reply<ProduceResponse> reply() {
             return reply;
         }
 
         /**
-         * Why it was given up.
+         * Returns the error with which the batch failed.
          *
-         * @throws IllegalStateException if it was not
+         * @throws IllegalStateException if the batch has not failed
          */
         MillraceException failure() {
             MillraceException why = failure;
             if (why == null) {
-                throw new IllegalStateException("a batch that has not failed");
+                throw new IllegalStateException("the batch has not failed");
             }
             return maybeWritten && !why.isOutcomeUnknown()
                     ? ClientErrors.afterAttempts(why, String.valueOf(why.getMessage()), true)
@@ -91,20 +94,26 @@ final class SendWindow {
     private final boolean stopAtFailure;
     private final BatchNumbers numbers;
     private final ArrayDeque<ProducerBatch> closed = new ArrayDeque<>();
-    /** In order; more than {@code inFlightMax} only after a batch was split, and then the first of them count. */
+    /**
+     * The batches in send order. It exceeds {@code inFlightMax} only after a split, and then only the first
+     * {@code inFlightMax} are sent.
+     */
     private final List<Sending> window = new ArrayList<>();
 
-    /** One that was given up was the last to leave. */
+    /** Whether sending has stopped because a batch failed with {@code stopOnFailure}. */
     private boolean stopped;
 
-    /** Numbered batches were given up. When all behind them have ended, an epoch begins; until then nothing is sent. */
+    /**
+     * Whether a batch with a sequence failed permanently. Nothing is sent until no batch behind it is in flight and a
+     * new epoch starts.
+     */
     private boolean gap;
-    /** One of these was surely not written. */
+    /** Whether one of those failed batches was definitely not written. */
     private boolean surelyNotWritten;
 
     private boolean fenced;
 
-    /** @param stopAtFailure whether nothing leaves any more that comes after a batch that was given up */
+    /** @param stopOnFailure whether to stop sending the batches behind a permanently failed batch */
     SendWindow(int inFlightMax, boolean stopAtFailure, BatchNumbers numbers) {
         this.inFlightMax = inFlightMax;
         this.stopAtFailure = stopAtFailure;
@@ -115,17 +124,17 @@ final class SendWindow {
         closed.add(batch);
     }
 
-    /** Whether there is nothing to wait for. */
+    /** Returns whether no batch is queued or in the window. */
     boolean isEmpty() {
         return closed.isEmpty() && window.isEmpty();
     }
 
-    /** Whether one more that is closed can leave at once. */
+    /** Returns whether another closed batch could be sent immediately. */
     boolean hasRoom() {
         return closed.isEmpty() && window.size() < inFlightMax;
     }
 
-    /** The next to send, from now on its way; null if there is none, or it has to wait. */
+    /** Returns the next batch to send and marks it as in flight, or returns null if none can be sent now. */
     @Nullable Sending next() {
         if (stopped || gap) {
             return null;
@@ -137,7 +146,7 @@ final class SendWindow {
                 return send(sending, first);
             }
             if (sending.state == State.HELD || sending.state == State.FAILED || isLast(sending)) {
-                return null; // what is behind it would be refused, or is not wanted
+                return null; // later batches would be rejected, or must not be sent
             }
             first &= sending.state == State.DECIDED;
         }
@@ -158,7 +167,7 @@ final class SendWindow {
 
     void acknowledged(Sending sending, Reply<ProduceResponse> reply) {
         if (sending.state != State.ON_ITS_WAY) {
-            return; // abandoned meanwhile
+            return; // abandoned in the meantime
         }
         sending.reply =
                 sending.failedBefore ? new Reply<>(reply.message(), reply.retries() + 1, reply.mayBeTwice()) : reply;
@@ -166,10 +175,12 @@ final class SendWindow {
         settle();
     }
 
-    /** It, or what had to come before it, could not be sent, or all attempts to send it have failed. */
+    /**
+     * Records that the batch could not be sent, for example for lack of a producer id, or that all its attempts failed.
+     */
     void failed(Sending sending, MillraceException failure) {
         if (sending.state != State.ON_ITS_WAY) {
-            return; // abandoned meanwhile
+            return; // abandoned in the meantime
         }
         sending.failure = failure;
         sending.failedBefore = true;
@@ -182,13 +193,13 @@ final class SendWindow {
         settle();
     }
 
-    /** Gives up everything that is not decided, at once. */
+    /** Immediately fails all incomplete batches. */
     void abandon() {
         closed.forEach(batch -> window.add(new Sending(batch)));
         closed.clear();
         for (Sending sending : window) {
             if (sending.state != State.DECIDED) {
-                // What is numbered behind a batch that was not written cannot be.
+                // A batch cannot have been written if one of its predecessors definitely was not.
                 sending.maybeWritten = !surelyNotWritten && (sending.maybeWritten || sending.state == State.ON_ITS_WAY);
                 sending.failure = new MillraceException(
                         FailureReason.CLOSED, "the producer was closed before the record was acknowledged", Map.of());
@@ -201,7 +212,7 @@ final class SendWindow {
         return !window.isEmpty() && window.get(0).state == State.DECIDED;
     }
 
-    /** The first batch, if it is decided; it has left the window then. */
+    /** Removes and returns the first batch if it is complete, or returns null. */
     @Nullable Sending takeDecided() {
         if (!isFirstDecided()) {
             return null;
@@ -215,7 +226,10 @@ final class SendWindow {
         return stopAtFailure && sending.state == State.DECIDED && sending.reply == null;
     }
 
-    /** The first of a sequence is not expected while the one before it is missing, but unknown. */
+    /**
+     * Returns whether the batch overtook its predecessor. If the producer's very first batch is the missing one, the
+     * error is UNKNOWN_PRODUCER instead of OUT_OF_ORDER_SEQUENCE.
+     */
     private static boolean isAheadOfOthers(Sending sending, MillraceException failure) {
         return !sending.sentFirst
                 && (failure.reason() == FailureReason.OUT_OF_ORDER_SEQUENCE
@@ -243,7 +257,10 @@ final class SendWindow {
         }
     }
 
-    /** Whoever waits for these need not wait for what is behind them, which may take as long again. */
+    /**
+     * Completes the permanently failed batches at the head of the window. Their callers need not wait for the batches
+     * behind them, which can take another delivery timeout.
+     */
     private void giveUpTheFirst() {
         for (Sending sending : window) {
             if (sending.state == State.FAILED && !mayGoOutAnew(sending)) {
@@ -297,8 +314,9 @@ final class SendWindow {
     }
 
     /**
-     * The partition has forgotten the producer, or is a new one of the same name; or it knows of a later epoch. Not so a
-     * gap behind what was acknowledged: that is an error to be told.
+     * Returns whether the leader rejected the producer id or epoch. It may have expired the producer, the topic may
+     * have been recreated, or the leader may know a later epoch. A sequence gap after an acknowledged batch does not
+     * count; that error goes to the application.
      */
     private static boolean isNumbersRefused(Sending sending) {
         FailureReason reason = sending.failure().reason();
@@ -313,8 +331,9 @@ final class SendWindow {
     }
 
     /**
-     * The broker may allow less than we batch: then the records may well be small enough one by one. And what batches of the topic may be
-     * compressed with may not have been known yet, or has changed.
+     * Recompresses or splits a rejected batch if that can help, and otherwise fails it. The broker's size limit may be
+     * below the batch size although each record fits. The topic's allowed codecs may have been unknown or may have
+     * changed.
      */
     private void giveUpOrAdapt(Sending sending) {
         if (isToBeEncodedAnew(sending)) {
@@ -351,7 +370,7 @@ final class SendWindow {
         List<ProducerBatch> halves;
         try {
             halves = sending.batch.split();
-        } catch (RuntimeException | Error e) { // want of memory
+        } catch (RuntimeException | Error e) { // out of memory
             sending.failure = ClientErrors.notSent(Futures.failure(e));
             sending.state = State.DECIDED;
             return;

@@ -4,8 +4,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes steps one after another, on whichever thread comes first; who comes meanwhile leaves the work to it. A loop and no
- * recursion: a step may end in what calls for the next one.
+ * An executor that runs tasks from a supplier one at a time, on whichever thread calls {@link #run} first. Concurrent
+ * callers return immediately and leave the work to that thread. It loops instead of recursing, because a task may
+ * trigger the next one.
  */
 final class Steps {
     private final Object lock;
@@ -13,23 +14,23 @@ final class Steps {
     private boolean running;
 
     /**
-     * Takes none yet.
+     * Creates an idle executor.
      *
-     * @param lock guards what the steps are decided by; not held while a step is taken
-     * @param next the step to take now, or null; called with the lock
+     * @param lock guards the state from which tasks are derived; not held while a task runs
+     * @param next returns the next task, or null if there is none; called with the lock held
      */
     Steps(Object lock, Supplier<@Nullable Runnable> next) {
         this.lock = lock;
         this.next = next;
     }
 
-    /** Takes all steps that there are. Not to be called with the lock. */
+    /** Runs tasks until none is left. Must not be called with the lock held. */
     void run() {
         for (Runnable step = take(false); step != null; step = take(true)) {
             try {
                 step.run();
             } catch (RuntimeException | Error e) {
-                stop(); // others go on
+                stop(); // let another thread continue
                 throw e;
             }
         }
@@ -46,7 +47,7 @@ final class Steps {
             if (running && !inLoop) {
                 return null;
             }
-            running = false; // others go on, should this throw
+            running = false; // let another thread continue if the supplier throws
             Runnable step = next.get();
             running = step != null;
             return step;

@@ -9,25 +9,28 @@ import java.util.concurrent.ConcurrentMap;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
-/** One topic's queues, and the choice among them for records that do not name a partition. */
+/** The partition accumulators of one topic, and the default partitioning of records that do not specify a partition. */
 final class TopicQueues {
-    /** By so many bytes a record may be larger behind others of its batch than alone: the differences to the first one's time and offset. */
+    /**
+     * The extra bytes that a record may need when it is not the first of its batch, for its timestamp and offset
+     * deltas.
+     */
     private static final int DIFFERENCES_BYTES = 3;
 
     private final ConcurrentMap<Integer, PartitionQueue> queues = new ConcurrentHashMap<>();
     private final AwaitedTopic awaited;
     private final IntFunction<PartitionQueue> factory;
     private final long batchBytesMax;
-    /** Modulo their number, the partition that gets records without keys. */
+    /** The partition that currently receives records without a key, modulo the partition count. */
     private int currentTurn;
-    /** What a batch of those that it got comes to. */
+    /** The size of the batch formed by the records sent to that partition so far. */
     private long turnBytes = RecordBatch.HEADER_SIZE;
 
     /**
-     * No queues yet.
+     * Creates an instance without accumulators.
      *
-     * @param firstTurn any number: so that not every producer begins with partition 0
-     * @param batchBytesMax when a batch without keys would pass it, the next partition has its turn
+     * @param firstStickyIndex an arbitrary number, so that producers do not all start with partition 0
+     * @param batchBytesMax the batch size at which records without a key switch to the next partition
      */
     TopicQueues(AwaitedTopic awaited, IntFunction<PartitionQueue> factory, int firstTurn, long batchBytesMax) {
         this.awaited = awaited;
@@ -50,10 +53,11 @@ final class TopicQueues {
     }
 
     /**
-     * As Kafka: by the key's hash; without a key, a batch's worth to one partition and then to the next (KIP-480). A batch whose turn is over leaves: it
-     * would wait for the next one, to take what little still fits.
+     * Chooses a partition as Kafka does. A record with a key goes by the key's hash. Records without a key fill one
+     * batch per partition in turn (KIP-480). The previous partition's batch is closed at the switch, because it would
+     * otherwise wait a full round for the little that still fits.
      *
-     * @param bytes of the record in a batch of its own
+     * @param bytes the size of the record in a batch of its own
      */
     int choosePartition(@Nullable Bytes key, long bytes, int partitions) {
         if (key != null) {

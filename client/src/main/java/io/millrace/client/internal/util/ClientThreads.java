@@ -7,7 +7,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Threads that have a name and do not keep an application from ending. */
+/** Factories for named daemon threads, which do not keep the JVM from exiting. */
 public final class ClientThreads {
     private ClientThreads() {}
 
@@ -20,7 +20,10 @@ public final class ClientThreads {
         };
     }
 
-    /** As many as there is work for. Where no more can be started, whoever has work for one does it himself: else its answer would be lost. */
+    /**
+     * Returns an unbounded thread pool. If no further thread can be started, the task runs on the calling thread, so
+     * that its response is not lost.
+     */
     public static ExecutorService pool() {
         return new ThreadPoolExecutor(
                 0, Integer.MAX_VALUE, 60, TimeUnit.SECONDS, new SynchronousQueue<>(), named("millrace-client")) {

@@ -2,14 +2,19 @@ package io.millrace.client.internal.util;
 
 import java.time.Duration;
 
-/** Times that applications name. */
+/** Helpers for durations supplied by applications. */
 public final class Durations {
-    /** In nanoseconds it is a third of what a long holds, so that times can be added to it. */
+    /**
+     * 100 years. In nanoseconds this is a third of the range of a long, so adding it to a clock value cannot overflow.
+     */
     private static final Duration FOR_EVER = Duration.ofDays(36_500);
 
     private Durations() {}
 
-    /** The same; of one that means "for ever", such as {@code Duration.ofMillis(Long.MAX_VALUE)}, one that can be counted with. */
+    /**
+     * Caps an effectively infinite duration, such as {@code Duration.ofMillis(Long.MAX_VALUE)}, so that arithmetic on
+     * it cannot overflow.
+     */
     public static Duration bounded(Duration given) {
         return given.compareTo(FOR_EVER) > 0 ? FOR_EVER : given;
     }

@@ -5,7 +5,9 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
-/** The machine's clocks, and one thread that only waits: what is due runs on the client's executor. */
+/**
+ * Timers based on the system clocks. One thread waits for deadlines, and expired tasks run on the client's executor.
+ */
 public final class SystemTimers implements Timers, AutoCloseable {
     private final Executor executor;
     private final ScheduledThreadPoolExecutor timer;
@@ -27,7 +29,7 @@ public final class SystemTimers implements Timers, AutoCloseable {
     }
 
     @Override
-    @SuppressWarnings("FutureReturnValueIgnored") // The task answers for itself.
+    @SuppressWarnings("FutureReturnValueIgnored") // The task handles its own errors.
     public void schedule(Duration delay, Runnable task) {
         if (!timer.isShutdown()) {
             timer.schedule(() -> executor.execute(task), delay.toNanos(), TimeUnit.NANOSECONDS);

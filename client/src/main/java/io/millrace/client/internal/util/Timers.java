@@ -2,14 +2,17 @@ package io.millrace.client.internal.util;
 
 import java.time.Duration;
 
-/** Time, as the client sees it: handed in, so that a test can hold it. */
+/** The client's clocks and scheduler. They are injected so that tests can control time. */
 public interface Timers {
-    /** A clock for differences only. */
+    /** Returns a monotonic time in nanoseconds, for measuring intervals only. */
     long nanoTime();
 
-    /** The time of day, in milliseconds since 1970. */
+    /** Returns the wall-clock time in milliseconds since the Unix epoch. */
     long currentTimeMillis();
 
-    /** Runs the task once, later, on one of the client's threads. A task that is due after the client is closed is dropped. */
+    /**
+     * Runs the task once after the delay, on one of the client's threads. Tasks that are still pending when the client
+     * closes are dropped.
+     */
     void schedule(Duration delay, Runnable task);
 }

@@ -19,7 +19,7 @@ class GroupMembershipTest {
     private final GroupMembership member = new GroupMembership("m");
 
     @Test
-    void onlyWhatMovesIsLetGoOf() {
+    void onlyReassignedPartitionsAreRevoked() {
         assertThat(member.answered(1, Set.of(A, B))).isTrue();
         assertThat(member.begin(A)).isTrue();
         assertThat(member.begin(B)).isTrue();
@@ -31,9 +31,9 @@ class GroupMembershipTest {
         assertThat(member.owned()).containsExactly(A);
     }
 
-    /** Else nobody would read it: what it acted on has ended, and it would not begin again. */
+    /** Otherwise no member would read it, because fetching has stopped and would not restart. */
     @Test
-    void whatComesBackWhileItIsOnItsWayOutIsBegunWithAnew() {
+    void partitionAssignedAgainDuringRevocationIsReactivated() {
         member.answered(1, Set.of(A));
         member.begin(A);
         member.answered(2, Set.of());
@@ -47,7 +47,7 @@ class GroupMembershipTest {
     }
 
     @Test
-    void whatIsRevokedIsTheApplicationsNoMoreButStillTheMembers() {
+    void revokedPartitionStaysOwnedByTheMemberUntilReleased() {
         member.answered(1, Set.of(A, B));
         member.begin(A);
         member.begin(B);
@@ -64,7 +64,7 @@ class GroupMembershipTest {
     }
 
     @Test
-    void anAnswerThatWasOvertakenIsNoNews() {
+    void staleOrDuplicateAssignmentIsIgnored() {
         member.answered(3, Set.of(A));
         assertThat(member.answered(2, Set.of(B))).isFalse();
         assertThat(member.answered(3, Set.of(A))).isFalse();
@@ -72,7 +72,7 @@ class GroupMembershipTest {
     }
 
     @Test
-    void whatWasTakenAwayBeforeItBeganDoesNotBegin() {
+    void partitionUnassignedBeforeActivationIsNotActivated() {
         member.answered(1, Set.of(A));
         member.answered(2, Set.of());
         assertThat(member.begin(A)).isFalse();
@@ -80,7 +80,7 @@ class GroupMembershipTest {
     }
 
     @Test
-    void aNamesakeWaitsUntilItsPredecessorIsLetGoOf() {
+    void partitionOfRecreatedTopicWaitsUntilTheOldOneIsReleased() {
         member.answered(1, Set.of(A));
         member.begin(A);
         member.answered(2, Set.of(NEW_A));
@@ -90,9 +90,9 @@ class GroupMembershipTest {
         assertThat(member.begin(NEW_A)).isTrue();
     }
 
-    /** Rule 1 of groups.proto. */
+    /** Tests rule 1 in {@code groups.proto}. */
     @RepeatedTest(50)
-    void whatItOwnsNeverGrowsWithinAnEpochAndHoldsAllItActsOn(RepetitionInfo repetition) {
+    void ownedSetNeverGrowsWithinAnEpochAndContainsAllActivePartitions(RepetitionInfo repetition) {
         Random random = new Random(repetition.getCurrentRepetition());
         Owned[] all = {A, B, NEW_A, new Owned(7, new TopicPartition("orders", 2))};
         Set<Owned> before = Set.of();

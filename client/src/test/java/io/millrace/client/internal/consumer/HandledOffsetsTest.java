@@ -32,7 +32,7 @@ class HandledOffsetsTest {
     }
 
     @Test
-    void whatIsDoneCountsOnceNothingBeforeItIsOpen() {
+    void handledOffsetAdvancesOnlyWhenAllEarlierRecordsAreComplete() {
         ConsumerRecord five = began(5);
         ConsumerRecord six = began(6);
         ConsumerRecord nine = began(9); // offsets may have gaps
@@ -46,9 +46,9 @@ class HandledOffsetsTest {
         assertThat(offsets.isOpen(PARTITION)).isFalse();
     }
 
-    /** Retention has taken what was to come next, and the policy says to go on at the end. */
+    /** Retention deleted the next records, and the reset strategy moves the position to the end. */
     @Test
-    void whereAPartitionBeginsMayMoveUntilSomethingIsOpen() {
+    void initialPositionCanChangeUntilARecordIsInProgress() {
         offsets.starts(PARTITION, 100);
         offsets.starts(PARTITION, 500);
         assertThat(handled()).isEqualTo(500);
@@ -60,28 +60,28 @@ class HandledOffsetsTest {
     }
 
     @Test
-    void aRecordThatIsCommittedByItsHandlerPassesOverNoneThatIsOpen() {
+    void commitFromAHandlerNeverPassesAnInProgressRecord() {
         ConsumerRecord five = began(5);
         ConsumerRecord six = began(6);
         ConsumerRecord seven = began(7);
         assertThat(offsets.through(seven)).isEqualTo(5);
         assertThat(offsets.through(five)).isEqualTo(6);
         offsets.done(five);
-        assertThat(offsets.through(six)).as("what is behind it is done").isEqualTo(8);
-        assertThat(offsets.through(record(3))).as("one that was polled").isEqualTo(4);
+        assertThat(offsets.through(six)).as("the record after it is already reported as handled").isEqualTo(8);
+        assertThat(offsets.through(record(3))).as("a record returned by poll").isEqualTo(4);
         assertThat(offsets.isAwaited(six)).isTrue();
         offsets.sought(PARTITION);
         assertThat(offsets.isAwaited(six)).isFalse();
     }
 
     @Test
-    void whoeverGoesElsewhereHasHandledNothingThereUntilHeBegins() {
+    void handledOffsetIsUnknownAfterSeekUntilThePositionIsSet() {
         offsets.starts(PARTITION, 100);
         assertThat(handled()).isEqualTo(100);
         began(100);
         offsets.sought(PARTITION);
         assertThat(offsets.handled()).isEmpty();
-        assertThat(offsets.isOpen(PARTITION)).isTrue(); // a worker has it still
+        assertThat(offsets.isOpen(PARTITION)).isTrue(); // a worker still holds the record
         offsets.starts(PARTITION, 0);
         assertThat(handled()).isZero();
         assertThat(offsets.giveUp()).isEmpty();
@@ -89,7 +89,7 @@ class HandledOffsetsTest {
     }
 
     @Test
-    void whatFoundNoRoomComesNext() {
+    void undoneRecordBecomesTheNextPosition() {
         ConsumerRecord five = began(5);
         offsets.notBegun(five);
         assertThat(offsets.isOpen(PARTITION)).isFalse();
@@ -97,7 +97,7 @@ class HandledOffsetsTest {
     }
 
     @Test
-    void whatWaitedWhenTheApplicationWentElsewhereIsNotBegun() {
+    void recordQueuedBeforeASeekIsSkipped() {
         ConsumerRecord five = began(5);
         ConsumerRecord six = began(6);
         assertThat(offsets.mayBegin(five)).isTrue();
@@ -105,18 +105,18 @@ class HandledOffsetsTest {
         ConsumerRecord sixAgain = began(6);
         offsets.sought(PARTITION);
         ConsumerRecord sixOnceMore = began(6);
-        assertThat(offsets.mayBegin(six)).as("from before").isFalse();
-        assertThat(offsets.mayBegin(sixAgain)).as("from before as well").isFalse();
+        assertThat(offsets.mayBegin(six)).as("queued before the first seek").isFalse();
+        assertThat(offsets.mayBegin(sixAgain)).as("queued before the second seek").isFalse();
         assertThat(offsets.mayBegin(sixOnceMore)).isTrue();
         offsets.forget(PARTITION);
         assertThat(offsets.mayBegin(sixOnceMore)).isFalse();
         began(6);
-        assertThat(offsets.mayBegin(sixOnceMore)).as("the partition came back").isFalse();
+        assertThat(offsets.mayBegin(sixOnceMore)).as("queued before the partition was reassigned").isFalse();
     }
 
-    /** A handler that seeks back to the record it has, and returns, has not handled it. */
+    /** A handler that seeks back to its own record and returns has not handled that record. */
     @Test
-    void whatIsBegunAgainIsOpenUntilItIsDoneAgain() {
+    void redeliveredRecordStaysInProgressUntilCompletedAgain() {
         ConsumerRecord first = began(5);
         offsets.sought(PARTITION);
         ConsumerRecord second = began(5);
@@ -128,7 +128,7 @@ class HandledOffsetsTest {
     }
 
     @RepeatedTest(50)
-    void noRecordThatIsNotDoneIsEverCounted(RepetitionInfo repetition) {
+    void incompleteRecordIsNeverCountedAsHandled(RepetitionInfo repetition) {
         Random random = new Random(repetition.getCurrentRepetition());
         TreeMap<Long, ConsumerRecord> open = new TreeMap<>();
         long next = 0;

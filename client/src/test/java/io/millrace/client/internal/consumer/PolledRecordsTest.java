@@ -36,38 +36,38 @@ class PolledRecordsTest {
     }
 
     @Test
-    void aLoopThatEndsHasHandledAll() {
+    void completedLoopHandlesAllRecords() {
         loopUntil(-1);
         assertThat(polled.firstUnhandled()).isEmpty();
         assertThat(unhandledForAnotherThread()).isEmpty();
     }
 
     @Test
-    void aLoopThatIsLeftHasNotHandledThatRecordNorThoseBehindIt() {
+    void abortedLoopLeavesTheCurrentAndLaterRecordsUnhandled() {
         loopUntil(11);
         assertThat(polled.firstUnhandled()).isEqualTo(Map.of(A, 11L, B, 20L));
     }
 
     @Test
-    void norHasOneThatIsLeftAtTheLast() {
+    void loopAbortedAtTheLastRecordLeavesItUnhandled() {
         loopUntil(21);
         assertThat(polled.firstUnhandled()).isEqualTo(Map.of(B, 21L));
     }
 
     @Test
-    void aStreamIsALoop() {
+    void sequentialStreamIsTrackedLikeALoop() {
         assertThatThrownBy(() -> polled.stream().map(ConsumerRecord::offset).forEach(offset -> {
                     if (offset == 20) {
-                        throw new IllegalStateException("of the application");
+                        throw new IllegalStateException("application error");
                     }
                 }))
-                .hasMessage("of the application");
+                .hasMessage("application error");
         assertThat(polled.firstUnhandled()).isEqualTo(Map.of(B, 20L));
     }
 
-    /** As one that counts before the work, and one that reports after its failure. */
+    /** For example, one loop counts records before processing and another logs them after a failure. */
     @Test
-    void otherLoopsDoNotMakeUpForOneThatWasLeft() {
+    void completedLoopsDoNotHideAnAbortedLoop() {
         loopUntil(-1);
         loopUntil(20);
         loopUntil(-1);
@@ -75,27 +75,27 @@ class PolledRecordsTest {
     }
 
     @Test
-    void aSearchDoesNotHideALoopThatFailsBeforeWhatWasFound() {
+    void searchDoesNotHideALoopAbortedAtAnEarlierRecord() {
         assertThat(polled.stream().anyMatch(record -> record.offset() == 21)).isTrue();
         loopUntil(11);
         assertThat(polled.firstUnhandled()).isEqualTo(Map.of(A, 11L, B, 20L));
     }
 
     @Test
-    void indexesDoNotTellWhatIsHandled() {
+    void indexedAccessLeavesAllRecordsUnhandled() {
         assertThat(polled.get(3).offset()).isEqualTo(21);
         assertThat(polled.firstUnhandled()).isEqualTo(Map.of(A, 10L, B, 20L));
     }
 
     @Test
-    void norDoesAParallelStream() {
+    void parallelStreamLeavesAllRecordsUnhandled() {
         assertThat(polled.parallelStream().mapToLong(ConsumerRecord::offset).sum())
                 .isEqualTo(62);
         assertThat(polled.firstUnhandled()).isEqualTo(Map.of(A, 10L, B, 20L));
     }
 
     @Test
-    void withoutALoopOnlyWhoHasPolledCanSayThatAllIsHandled() {
+    void withoutALoopRecordsCountAsHandledOnlyOnThePollingThread() {
         assertThat(new ArrayList<>(polled)).hasSize(4);
         assertThat(polled.toString()).contains("offset=21");
         assertThat(polled.firstUnhandled()).isEmpty();

@@ -17,9 +17,9 @@ class RecordWorkersTest {
         return new ConsumerRecord(new TopicPartition("orders", partition), offset, 0, null, null, List.of());
     }
 
-    /** Whoever asks may have forgotten the record meanwhile: its partition is another's. */
+    /** The offset tracker cannot provide this, because it forgets a record once its partition is reassigned. */
     @Test
-    void itIsKnownWhetherAHandlerHangs() throws InterruptedException {
+    void reportsWhetherAHandlerIsRunning() throws InterruptedException {
         CountDownLatch begun = new CountDownLatch(1);
         CountDownLatch release = new CountDownLatch(1);
         RecordWorkers.Mandate mandate = new RecordWorkers.Mandate() {
@@ -51,9 +51,9 @@ class RecordWorkersTest {
         assertThat(workers.isHandling()).isFalse();
     }
 
-    /** While its records waited here, a partition may have been given to another member. */
+    /** A partition may be reassigned to another member while its records are queued. */
     @Test
-    void whatIsAnothersIsNotBegunWithAndNotCountedAsDone() throws InterruptedException {
+    void recordOfAReassignedPartitionIsSkippedAndNotCountedAsHandled() throws InterruptedException {
         List<Long> handled = new CopyOnWriteArrayList<>();
         List<Long> done = new CopyOnWriteArrayList<>();
         AtomicInteger looks = new AtomicInteger();
@@ -61,7 +61,7 @@ class RecordWorkersTest {
         RecordWorkers.Mandate mandate = new RecordWorkers.Mandate() {
             @Override
             public boolean isSuspended() {
-                return looks.incrementAndGet() == 1; // then it is waited for
+                return looks.incrementAndGet() == 1; // the worker waits while suspended
             }
 
             @Override

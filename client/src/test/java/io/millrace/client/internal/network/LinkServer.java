@@ -14,7 +14,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** The port for links of a broker, with blocking sockets, for a service as gRPC knows it. */
+/** A native protocol listener for tests. It uses blocking sockets and adapts them to a gRPC stream service. */
 final class LinkServer implements AutoCloseable {
     interface Service {
         StreamObserver<ProduceStreamRequest> open(StreamObserver<ProduceStreamResponse> answers);
@@ -35,7 +35,7 @@ final class LinkServer implements AutoCloseable {
         });
     }
 
-    /** It lets everybody in and says nothing. */
+    /** Returns a server that accepts connections but never responds. */
     static LinkServer deaf() throws IOException {
         return new LinkServer();
     }
@@ -104,7 +104,7 @@ final class LinkServer implements AutoCloseable {
                     try {
                         work.run();
                     } catch (IOException closed) {
-                        // by the test, or by the client
+                        // closed by the test or by the client
                     }
                 })
                 .start();

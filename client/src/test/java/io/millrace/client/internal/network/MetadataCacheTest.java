@@ -18,7 +18,7 @@ class MetadataCacheTest {
     private final List<CompletableFuture<GetMetadataResponse>> questions = new ArrayList<>();
 
     @Test
-    void whoAsksAfterATopicWasCreatedDoesNotGetTheNoOfAnEarlierQuestion() {
+    void lookupDoesNotShareTheUnknownTopicErrorOfAnEarlierRequest() {
         try (TestTimers timers = new TestTimers()) {
             MetadataCache cache = new MetadataCache(List.of(), Duration.ofSeconds(10), timers, topic -> {
                 questions.add(new CompletableFuture<>());

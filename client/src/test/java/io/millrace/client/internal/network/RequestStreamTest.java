@@ -21,8 +21,8 @@ import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamResponse;
-import io.millrace.protocol.v1.GetLinkRequest;
-import io.millrace.protocol.v1.GetLinkResponse;
+import io.millrace.protocol.v1.GetNativeEndpointRequest;
+import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
@@ -48,7 +48,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A stream against a server that does what the test says, message by message; over gRPC and over a link. */
+/** Tests a request stream against a scripted server, over both gRPC and the native protocol. */
 @Timeout(30)
 @ParameterizedClass
 @ValueSource(booleans = {false, true})
@@ -107,15 +107,15 @@ class RequestStreamTest {
 
     private final class Scripted extends MessageServiceGrpc.MessageServiceImplBase {
         @Override
-        public void getLink(GetLinkRequest request, StreamObserver<GetLinkResponse> observer) {
+        public void getNativeEndpoint(GetNativeEndpointRequest request, StreamObserver<GetNativeEndpointResponse> observer) {
             if (hasLinks) {
-                observer.onNext(GetLinkResponse.newBuilder()
+                observer.onNext(GetNativeEndpointResponse.newBuilder()
                         .setPort(links.port())
                         .setIdentity(identity)
                         .build());
                 observer.onCompleted();
             } else {
-                super.getLink(request, observer); // as a broker of an earlier version
+                super.getNativeEndpoint(request, observer); // behave like a broker without the native protocol
             }
         }
 
@@ -140,7 +140,7 @@ class RequestStreamTest {
     }
 
     @Test
-    void requestsArriveInOrderAndAnswersComeInAny() throws InterruptedException {
+    void requestsArriveInOrderAndResponsesMayArriveInAnyOrder() throws InterruptedException {
         CompletableFuture<ProduceResponse> first = send(1, LONG);
         CompletableFuture<ProduceResponse> second = send(2, LONG);
         ProduceStreamRequest one = arrived.take();
@@ -158,7 +158,7 @@ class RequestStreamTest {
     }
 
     @Test
-    void whoBlocksOnAnAnswerDoesNotKeepOthersBack() throws InterruptedException {
+    void blockingCallbackDoesNotDelayOtherResponses() throws InterruptedException {
         CompletableFuture<ProduceResponse> second = new CompletableFuture<>();
         CompletableFuture<Long> sum = send(1, LONG)
                 .thenApply(first -> first.getBaseOffset() + second.join().getBaseOffset());
@@ -180,7 +180,7 @@ class RequestStreamTest {
 
     /** A callback that blocks must not keep the client from reading the second response. */
     @Test
-    void whoHearsOfTheOnlyAnswerMayWaitForAnother() throws InterruptedException {
+    void callbackOfTheOnlyPendingRequestMayBlockOnAnotherRequest() throws InterruptedException {
         CompletableFuture<ProduceResponse> second =
                 send(1, LONG).thenApply(first -> send(2, LONG).join());
         answer(arrived.take(), 1);
@@ -189,7 +189,7 @@ class RequestStreamTest {
     }
 
     @Test
-    void aFailedRequestEndsNothingElse() throws InterruptedException {
+    void failedRequestDoesNotAffectOtherRequests() throws InterruptedException {
         CompletableFuture<ProduceResponse> failing = send(1, LONG);
         CompletableFuture<ProduceResponse> other = send(2, LONG);
         answers.join()
@@ -198,7 +198,7 @@ class RequestStreamTest {
                         .setError(io.millrace.protocol.v1.Error.newBuilder()
                                 .setStatusCode(Status.Code.UNAVAILABLE.value())
                                 .setReason(ErrorReason.NO_LEADER)
-                                .setMessage("nobody leads")
+                                .setMessage("no leader")
                                 .putMetadata("leader", "3")
                                 .setRetryDelayMillis(70))
                         .build());
@@ -212,7 +212,7 @@ class RequestStreamTest {
     }
 
     @Test
-    void ofAStreamThatEndsNobodyKnowsWhatBecameOfTheUnanswered() throws InterruptedException {
+    void pendingRequestsHaveUnknownOutcomeWhenTheStreamEnds() throws InterruptedException {
         CompletableFuture<ProduceResponse> unanswered = send(1, LONG);
         arrived.take();
         answers.join().onCompleted();
@@ -225,7 +225,7 @@ class RequestStreamTest {
     }
 
     @Test
-    void aBrokerThatEndsAnUnusedStreamIsAvoided() throws InterruptedException {
+    void brokerThatClosesAnIdleStreamIsMarkedUnreachable() throws InterruptedException {
         CompletableFuture<ProduceResponse> answered = send(1, LONG);
         answer(arrived.take(), 0);
         answered.join();
@@ -236,10 +236,10 @@ class RequestStreamTest {
         assertThat(reached).containsExactly(true, false);
     }
 
-    /** The broker cannot say whose message it was, only how large. */
+    /** The broker can report only the size of the oversized message, not its correlation id. */
     @Test
-    void aMessageThatIsTooLargeIsRefusedAndTheOthersAreLost() throws InterruptedException {
-        assumeThat(hasLinks).isFalse(); // there it can be answered
+    void oversizedMessageIsRejectedAndOtherRequestsLoseTheConnection() throws InterruptedException {
+        assumeThat(hasLinks).isFalse(); // the native protocol rejects only the oversized request
         CompletableFuture<ProduceResponse> small = send(1, LONG);
         ProduceRequest batch = ProduceRequest.newBuilder()
                 .setRecordBatches(ByteString.copyFrom(new byte[1000]))
@@ -260,26 +260,26 @@ class RequestStreamTest {
 
         MillraceException tooLate = failureOf(stream.send(request(3), LONG));
         assertThat(tooLate.isRetriable())
-                .as("it was another that was too large")
+                .as("a different request was too large")
                 .isTrue();
         assertThat(tooLate.isOutcomeUnknown()).isFalse();
     }
 
     @Test
-    void aRequestThatIsNotAnsweredInTimeEndsTheStream() throws InterruptedException {
+    void requestTimeoutEndsTheStream() throws InterruptedException {
         CompletableFuture<ProduceResponse> patient = send(1, LONG);
         CompletableFuture<ProduceResponse> hasty = send(2, Duration.ofMillis(50));
-        assertThat(failureOf(hasty).reason()).isIn(FailureReason.NO_ANSWER, FailureReason.CONNECTION_FAILED);
+        assertThat(failureOf(hasty).reason()).isIn(FailureReason.NO_RESPONSE, FailureReason.CONNECTION_FAILED);
         assertThat(failureOf(patient).isRetriable()).isTrue();
         assertThat(stream.hasEnded()).isTrue();
-        if (failureOf(hasty).reason() == FailureReason.NO_ANSWER) { // else it never got there
+        if (failureOf(hasty).reason() == FailureReason.NO_RESPONSE) { // otherwise the stream never reached the server
             answers.join();
             cancelled.await();
         }
     }
 
     @Test
-    void withoutAConnectionNothingWasSent() {
+    void connectionFailureMeansThatNothingWasSent() {
         int port = server.getPort();
         server.shutdownNow();
         RequestStream<ProduceRequest, ProduceResponse, ?, ?> refused = produceStream(
@@ -289,14 +289,14 @@ class RequestStreamTest {
         assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
         assertThat(failure.isOutcomeUnknown()).isFalse();
         while (reached.isEmpty()) {
-            Thread.onSpinWait(); // it may have ended before the request was there
+            Thread.onSpinWait(); // the stream may have ended before the request was submitted
         }
-        assertThat(reached).containsOnly(false); // the one that was opened before, too
+        assertThat(reached).containsOnly(false); // includes the stream that was opened during setup
         assertThat(refused.hasEnded()).isTrue();
     }
 
     @Test
-    void whatWasGivenUpBeforeThereWasAConnectionIsNotSentWhenThereIsOne() {
+    void requestThatTimedOutBeforeConnectingIsNeverSent() {
         CompletableFuture<Wire<ProduceStreamRequest>> late = new CompletableFuture<>();
         RequestStream<ProduceRequest, ProduceResponse, ?, ?> waiting = new RequestStream<>(
                 RequestStream.Kind.PRODUCE, unused -> late, new HostPort("127.0.0.1", 1), threads, reached::add);
@@ -326,7 +326,7 @@ class RequestStreamTest {
     }
 
     @Test
-    void whereNobodyAnswersAtThePortOfLinksTheStreamIsOneOfGrpc() throws Exception {
+    void fallsBackToGrpcIfTheNativePortIsUnreachable() throws Exception {
         assumeThat(hasLinks).isTrue();
         assertThat(send(1, LONG)).isNotDone();
         arrived.take();
@@ -344,9 +344,9 @@ class RequestStreamTest {
         }
     }
 
-    /** Where ports are mapped, another cluster may have the same one. */
+    /** With port mapping, the advertised port may lead to another cluster. */
     @Test
-    void whereSomebodyElseAnswersAtThePortOfLinksTheStreamIsOneOfGrpc() {
+    void fallsBackToGrpcIfTheNativePortBelongsToAnotherBroker() {
         assumeThat(hasLinks).isTrue();
         identity = "another";
         var kind = RequestStream.Kind.PRODUCE;
@@ -367,7 +367,7 @@ class RequestStreamTest {
         assertThat(wire).isInstanceOf(GrpcWire.class);
     }
 
-    /** A stream whose requests go nowhere, and whose answers are the test's. */
+    /** Returns a stream that never sends its requests and gets its responses from the test. */
     private <Q, S, M extends MessageLite, A> RequestStream<Q, S, M, A> answeredBy(
             CompletableFuture<StreamObserver<A>> broker, RequestStream.Kind<Q, S, M, A> kind) {
         return new RequestStream<>(
@@ -381,9 +381,9 @@ class RequestStreamTest {
                 reached::add);
     }
 
-    /** One partition may be stuck when others are not. */
+    /** One partition may be stuck while the others are healthy. */
     @Test
-    void aRequestThatAloneIsNotAnsweredFailsAlone() {
+    void timeoutFailsOnlyItsRequestIfALaterOneGotAResponse() {
         CompletableFuture<StreamObserver<ProduceStreamResponse>> broker = new CompletableFuture<>();
         var produces = answeredBy(broker, RequestStream.Kind.PRODUCE);
         CompletableFuture<ProduceResponse> stuck = produces.send(request(1), Duration.ofMillis(500));
@@ -391,7 +391,7 @@ class RequestStreamTest {
         CompletableFuture<ProduceResponse> third = produces.send(request(3), LONG);
         broker.join().onNext(produced(2));
         second.join();
-        assertThat(failureOf(stuck).reason()).isEqualTo(FailureReason.NO_ANSWER);
+        assertThat(failureOf(stuck).reason()).isEqualTo(FailureReason.NO_RESPONSE);
         assertThat(produces.hasEnded()).isFalse();
         broker.join().onNext(produced(3));
         third.join();
@@ -404,9 +404,9 @@ class RequestStreamTest {
                 .build();
     }
 
-    /** A thousand megabytes for a slow network: the last of them takes long, and nothing is wrong. */
+    /** On a slow network, the last of many large responses is late although nothing is wrong. */
     @Test
-    void aLateFetchIsWaitedForWhileOthersAreAnswered() {
+    void fetchTimeoutIsExtendedWhileOtherResponsesArrive() {
         CompletableFuture<StreamObserver<FetchStreamResponse>> broker = new CompletableFuture<>();
         var fetches = answeredBy(broker, RequestStream.Kind.FETCH);
         CompletableFuture<FetchResponse> first = fetches.send(FetchRequest.getDefaultInstance(), LONG);

@@ -19,21 +19,21 @@ class RetryPolicyTest {
     private static final RetryPolicy WITHOUT_JITTER = new RetryPolicy(Duration.ofMillis(10), Duration.ofMillis(100), 0);
 
     @Test
-    void waitsDoubleUpToTheLongest() {
+    void backoffDoublesUpToTheMaximum() {
         assertThat(WITHOUT_JITTER.backoff(1, new Random())).isEqualTo(Duration.ofMillis(10));
         assertThat(WITHOUT_JITTER.backoff(3, new Random())).isEqualTo(Duration.ofMillis(40));
         assertThat(WITHOUT_JITTER.backoff(Integer.MAX_VALUE, new Random())).isEqualTo(Duration.ofMillis(100));
     }
 
     @Property
-    void jitterShortensAWaitByAtMostItsPart(@ForAll @IntRange(min = 1, max = 100) int failures, @ForAll long seed) {
+    void jitterShortensTheBackoffByAtMostItsFraction(@ForAll @IntRange(min = 1, max = 100) int failures, @ForAll long seed) {
         RetryPolicy policy = new RetryPolicy(Duration.ofMillis(10), Duration.ofMillis(100), 0.5);
         Duration longest = WITHOUT_JITTER.backoff(failures, new Random(seed));
         assertThat(policy.backoff(failures, new Random(seed))).isBetween(longest.dividedBy(2), longest);
     }
 
     @Test
-    void onlyWhatMayBeAppliedTwiceIsRepeatedAfterAnUnknownOutcome() {
+    void onlyIdempotentRequestsAreRetriedAfterAnUnknownOutcome() {
         assertThat(delay(FailureReason.CONNECTION_LOST, 1, true)).isPresent();
         assertThat(delay(FailureReason.CONNECTION_LOST, 1, false)).isEmpty();
         assertThat(delay(FailureReason.NO_LEADER, 1, false)).isPresent();
@@ -41,18 +41,18 @@ class RetryPolicyTest {
     }
 
     @Test
-    void whatNeedsAnotherRequestIsNotRepeated() {
+    void permanentErrorsAreNotRetried() {
         assertThat(delay(FailureReason.CORRUPT_BATCH, 1, true)).isEmpty();
-        assertThat(delay(FailureReason.INTERNAL_FAULT, 1, true)).isEmpty();
+        assertThat(delay(FailureReason.INTERNAL_ERROR, 1, true)).isEmpty();
     }
 
     @Test
-    void aReplicaThatHasFailedMayBeSucceededWhileThereIsTime() {
+    void replicaFailureIsRetriedWhileTimeRemains() {
         assertThat(delay(FailureReason.REPLICA_FAILED, 1, true)).isPresent();
     }
 
     @Test
-    void anUnknownTopicIsAskedForThreeTimes() {
+    void unknownTopicIsTriedThreeTimes() {
         assertThat(delay(FailureReason.UNKNOWN_TOPIC, 2, true)).isPresent();
         assertThat(delay(FailureReason.UNKNOWN_TOPIC, 3, true)).isEmpty();
         assertThat(RetryRules.delayBeforeRetry(WITHOUT_JITTER,
@@ -63,12 +63,12 @@ class RetryPolicyTest {
                         true,
                         Duration.ofSeconds(30),
                         new Random()))
-                .as("what failed before had other reasons")
+                .as("the earlier failures had other error codes")
                 .isPresent();
     }
 
     @Test
-    void aWaitThatWouldOutlastTheCallIsNotBegun() {
+    void noRetryIfTheDelayExceedsTheRemainingTime() {
         MillraceException overloaded =
                 new MillraceException(FailureReason.OVERLOADED, "full", Map.of(), false, Duration.ofSeconds(5), null);
         assertThat(RetryRules.delayBeforeRetry(WITHOUT_JITTER, overloaded, 1, 1, false, true, Duration.ofSeconds(6), new Random()))
@@ -78,7 +78,7 @@ class RetryPolicyTest {
     }
 
     @Test
-    void settingsOutOfRangeAreRefused() {
+    void outOfRangeSettingsAreRejected() {
         assertThatThrownBy(() -> new RetryPolicy(Duration.ZERO, Duration.ofMillis(1), 0))
                 .isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> new RetryPolicy(Duration.ofMillis(2), Duration.ofMillis(1), 0))

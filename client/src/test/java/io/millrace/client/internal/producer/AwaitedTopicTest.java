@@ -16,7 +16,7 @@ class AwaitedTopicTest {
     private final MillraceException unknown = new MillraceException(FailureReason.UNKNOWN_TOPIC, "no", Map.of());
 
     @Test
-    void whatWaitsGoesOnWaitingWhenAnotherPartitionIsWrittenTo() {
+    void waitingSendKeepsWaitingAfterAnotherPartitionIsWritten() {
         try (TestTimers timers = new TestTimers()) {
             AwaitedTopic topic =
                     new AwaitedTopic("late", Duration.ofSeconds(60), RetryPolicy.DEFAULT, timers, new Random(1));

@@ -36,7 +36,7 @@ class SendWindowTest {
     }
 
     @Test
-    void asManyLeaveAsAllowedAndOneMoreWhenTheFirstIsDecided() {
+    void windowLimitsInFlightBatchesAndAdvancesWhenTheFirstCompletes() {
         add(7);
         List<Sending> sent = sendAll();
         assertThat(sent).extracting(SendWindowTest::numbersOf).containsExactly("0/0", "0/1", "0/2", "0/3", "0/4");
@@ -51,7 +51,7 @@ class SendWindowTest {
     }
 
     @Test
-    void aBatchThatArrivesBeforeTheOneBeforeItIsSentAgainAsItWas() {
+    void batchThatOvertakesItsPredecessorIsResentUnchanged() {
         add(3);
         List<Sending> sent = sendAll();
         window.failed(sent.get(1), failure(FailureReason.UNKNOWN_PRODUCER));
@@ -65,7 +65,7 @@ class SendWindowTest {
     }
 
     @Test
-    void aRefusalIsNotBelievedIfTheOneBeforeWasOnItsWayThen() {
+    void sequenceErrorIsNotFinalIfThePredecessorWasInFlight() {
         add(2);
         List<Sending> sent = sendAll();
         window.acknowledged(sent.get(0), reply());
@@ -74,13 +74,13 @@ class SendWindowTest {
         assertThat(decided()).isEmpty();
         assertThat(sendAll()).containsExactly(sent.get(1));
 
-        // Now there is nothing before it that could be late.
+        // This attempt had no predecessor in flight, so the error is final.
         window.failed(sent.get(1), failure(FailureReason.OUT_OF_ORDER_SEQUENCE));
         assertThat(decided()).containsExactly(sent.get(1));
     }
 
     @Test
-    void whatIsAbandonedBehindABatchThatWasNotWrittenWasNotEither() {
+    void batchAbandonedBehindAnUnwrittenBatchIsAlsoUnwritten() {
         add(2);
         List<Sending> sent = sendAll();
         window.failed(sent.get(0), failure(FailureReason.CORRUPT_BATCH));
@@ -89,15 +89,15 @@ class SendWindowTest {
     }
 
     @Test
-    void thoseBehindABatchThatWasNotWrittenGetNewNumbersWhenAllHaveEnded() {
+    void batchesBehindAnUnwrittenBatchAreResequencedOnceNoneIsInFlight() {
         add(4);
         List<Sending> sent = sendAll();
         window.failed(sent.get(0), failure(FailureReason.CORRUPT_BATCH));
         window.failed(sent.get(1), failure(FailureReason.OUT_OF_ORDER_SEQUENCE));
-        // It may have been sent twice, but it cannot have been written without the first.
+        // Its outcome was unknown, but it cannot have been written without the first batch.
         window.failed(sent.get(2), ClientErrors.afterAttempts(failure(FailureReason.OUT_OF_ORDER_SEQUENCE), "", true));
         assertThat(sendAll()).isEmpty();
-        assertThat(decided()).as("its sender waits for no other").containsExactly(sent.get(0));
+        assertThat(decided()).as("the failed batch does not wait for later ones").containsExactly(sent.get(0));
         assertThat(sendAll()).isEmpty();
 
         window.failed(sent.get(3), failure(FailureReason.OUT_OF_ORDER_SEQUENCE));
@@ -107,10 +107,10 @@ class SendWindowTest {
     }
 
     @Test
-    void behindABatchOfUnknownOutcomeOneThatMayBeThereFailsAndTheOthersGoOn() {
+    void afterAnUnknownOutcomePossiblyWrittenBatchesFailAndOthersAreResent() {
         add(4);
         List<Sending> sent = sendAll();
-        window.failed(sent.get(0), failure(FailureReason.NO_ANSWER));
+        window.failed(sent.get(0), failure(FailureReason.NO_RESPONSE));
         window.failed(sent.get(1), ClientErrors.afterAttempts(failure(FailureReason.OUT_OF_ORDER_SEQUENCE), "", true));
         window.failed(sent.get(2), failure(FailureReason.OUT_OF_ORDER_SEQUENCE));
         window.failed(sent.get(3), ClientErrors.afterAttempts(failure(FailureReason.OUT_OF_ORDER_SEQUENCE), "", true));
@@ -122,7 +122,7 @@ class SendWindowTest {
     }
 
     @Test
-    void anOutcomeThatWasUnknownOnceStaysUnknown() {
+    void unknownOutcomeStaysUnknownAfterLaterAttempts() {
         add(2);
         List<Sending> sent = sendAll();
         window.failed(sent.get(1), ClientErrors.afterAttempts(failure(FailureReason.OUT_OF_ORDER_SEQUENCE), "", true));
@@ -136,7 +136,7 @@ class SendWindowTest {
     }
 
     @Test
-    void theHalvesOfABatchTakeItsPlace() {
+    void halvesOfASplitBatchTakeItsPlaceInTheOrder() {
         window.add(batch(4));
         add(1);
         List<Sending> sent = sendAll();
@@ -150,7 +150,7 @@ class SendWindowTest {
     }
 
     @Test
-    void aFencedBatchGoesOutUnderAnotherIdAndOnce() {
+    void fencedBatchIsResentOnlyOnceWithANewProducerId() {
         add(2);
         List<Sending> sent = sendAll();
         window.failed(sent.get(0), failure(FailureReason.PRODUCER_FENCED));
@@ -169,7 +169,7 @@ class SendWindowTest {
     }
 
     @Test
-    void batchesWithoutNumbersFailAlone() {
+    void batchesWithoutSequencesFailIndependently() {
         SendWindow plain = new SendWindow(3, false, new BatchNumbers());
         for (int i = 0; i < 3; i++) {
             plain.add(batch(1));
@@ -184,11 +184,12 @@ class SendWindowTest {
     }
 
     /**
-     * A partition that keeps the broker's rules, and a network that delays, loses and repeats. Whatever it does: nothing is
-     * there twice, what was acknowledged is there, what surely failed is not, and what is there is in order.
+     * Simulates a leader that checks sequences, behind a network that delays, drops and duplicates messages. No batch
+     * may be written twice, acknowledged batches must be in the log, definitely failed ones must not, and the log must
+     * be in order.
      */
     @Property(tries = 2_000)
-    void whateverTheNetworkDoesEachBatchIsThereOnceAndInOrder(@ForAll long seed) {
+    void batchesAreWrittenAtMostOnceAndInOrderUnderNetworkFaults(@ForAll long seed) {
         Hostile run = new Hostile(new Random(seed), 40);
         run.toTheEnd();
 
@@ -198,7 +199,7 @@ class SendWindowTest {
         assertThat(run.completed).isSorted().hasSize(40);
     }
 
-    /** Batches of one record, whose timestamp is the batch's number. */
+    /** A simulation with single-record batches. Each record's timestamp is the number of its batch. */
     private static final class Hostile {
         private record Attempt(Bytes bytes) {}
 
@@ -211,7 +212,7 @@ class SendWindowTest {
         private final SendWindow window = new SendWindow(REMEMBERED_BATCHES, false, numbers);
         private final List<Sending> calling = new ArrayList<>();
         private final Set<Sending> maybeApplied = new HashSet<>();
-        /** May arrive at any time, or never. */
+        /** Delayed attempts, which may arrive at any time or never. */
         private final List<Attempt> stale = new ArrayList<>();
 
         private final Map<Long, short[]> epochs = new HashMap<>();
@@ -254,18 +255,18 @@ class SendWindowTest {
         private void attempt(Sending sending) {
             Bytes bytes = sending.batch.encoded();
             switch (random.nextInt(12)) {
-                case 0 -> maybeApplied.add(sending); // lost, and nobody knows
+                case 0 -> maybeApplied.add(sending); // the request is lost
                 case 1 -> {
                     maybeApplied.add(sending);
                     stale.add(new Attempt(bytes));
                 }
                 case 2 -> {
                     maybeApplied.add(sending);
-                    arrive(bytes); // and the answer is lost
+                    arrive(bytes); // the response is lost
                 }
-                case 3 -> end(sending, failure(FailureReason.NO_LEADER)); // its time is over
+                case 3 -> end(sending, failure(FailureReason.NO_LEADER)); // the delivery timeout expires
                 case 4 ->
-                    end(sending, failure(random.nextBoolean() ? FailureReason.CORRUPT_BATCH : FailureReason.NO_ANSWER));
+                    end(sending, failure(random.nextBoolean() ? FailureReason.CORRUPT_BATCH : FailureReason.NO_RESPONSE));
                 default -> {
                     FailureReason refused = arrive(bytes);
                     if (refused == null) {
@@ -279,7 +280,7 @@ class SendWindowTest {
         }
 
         private void end(Sending sending, MillraceException failure) {
-            if (failure.reason() == FailureReason.NO_ANSWER) {
+            if (failure.reason() == FailureReason.NO_RESPONSE) {
                 stale.add(new Attempt(sending.batch.encoded()));
             }
             calling.remove(sending);
@@ -330,7 +331,7 @@ class SendWindowTest {
         }
     }
 
-    /** As the queue does. */
+    /** Takes all sendable batches and assigns their sequences, as the accumulator does. */
     private List<Sending> sendAll() {
         List<Sending> sent = new ArrayList<>();
         for (Sending sending = window.next(); sending != null; sending = window.next()) {
@@ -358,7 +359,7 @@ class SendWindowTest {
         return batch;
     }
 
-    /** Epoch and sequence. */
+    /** Returns the batch's epoch and base sequence. */
     private static String numbersOf(Sending sending) {
         RecordBatch batch = RecordBatch.at(sending.batch.encoded(), 0);
         return batch.producerEpoch() + "/" + batch.baseSequence();
