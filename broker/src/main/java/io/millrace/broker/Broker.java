@@ -1,20 +1,22 @@
 package io.millrace.broker;
 
+import io.millrace.broker.storage.NativeLibraries;
+import io.millrace.broker.api.Readiness;
 import akka.actor.BootstrapSetup;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.data.DataDirectory;
-import io.millrace.broker.data.RefusedException;
-import io.millrace.broker.health.FileDescriptors;
-import io.millrace.broker.health.MemoryLimit;
-import io.millrace.broker.management.ManagementBackend;
-import io.millrace.broker.membership.BootstrapService;
-import io.millrace.broker.membership.Removal;
-import io.millrace.broker.membership.ReplicationLinks;
-import io.millrace.broker.metrics.BrokerMetrics;
-import io.millrace.partition.journal.JournalForces;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.broker.storage.StartupException;
+import io.millrace.broker.observability.health.FileDescriptors;
+import io.millrace.broker.observability.health.MemoryLimit;
+import io.millrace.broker.listener.http.ManagementBackend;
+import io.millrace.broker.cluster.BootstrapService;
+import io.millrace.broker.cluster.ClusterRemoval;
+import io.millrace.broker.cluster.ReplicationNetwork;
+import io.millrace.broker.observability.metrics.BrokerMetrics;
+import io.millrace.partition.raft.journal.JournalFsyncListener;
 import io.millrace.protocol.Version;
 import java.time.Duration;
 import java.util.Optional;
@@ -30,16 +32,16 @@ public final class Broker implements AutoCloseable {
 
     private final ActorSystem<?> system;
     private final Readiness readiness;
-    private final CompletableFuture<Ended> ended;
+    private final CompletableFuture<Termination> termination;
 
     /** Shutdown reason: the broker found that it must not run. */
-    record Refusal(String why) implements CoordinatedShutdown.Reason {}
+    record Refusal(String reason) implements CoordinatedShutdown.Reason {}
 
     /** Shutdown reason: the configuration conflicts with the cluster that the broker found. */
-    record Misconfiguration(String why) implements CoordinatedShutdown.Reason {}
+    record Misconfiguration(String reason) implements CoordinatedShutdown.Reason {}
 
     /** Shutdown reason: an essential write failed because the disk is full, and all files must be reopened. */
-    record OutOfSpace(String what) implements CoordinatedShutdown.Reason {}
+    record OutOfSpace(String operation) implements CoordinatedShutdown.Reason {}
 
     /** Shutdown reason: the owner called {@link Broker#close()}. */
     private enum Closed implements CoordinatedShutdown.Reason {
@@ -47,7 +49,7 @@ public final class Broker implements AutoCloseable {
     }
 
     /** The outcome of a broker's run. */
-    public record Ended(Kind kind, String reason) {
+    public record Termination(Kind kind, String reason) {
         /** The cause of the termination. */
         public enum Kind {
             /** The operator stopped the broker. */
@@ -68,22 +70,22 @@ public final class Broker implements AutoCloseable {
             /**
              * Returns whether the broker can rejoin the cluster after a restart, provided that its disk has free space.
              */
-            public boolean mayStartAgain() {
+            public boolean isRestartable() {
                 return this == REMOVED || this == NOT_JOINED || this == OUT_OF_SPACE;
             }
         }
     }
 
-    private Broker(ActorSystem<?> system, Readiness readiness, CompletableFuture<Ended> ended) {
+    private Broker(ActorSystem<?> system, Readiness readiness, CompletableFuture<Termination> termination) {
         this.system = system;
         this.readiness = readiness;
-        this.ended = ended;
+        this.termination = termination;
     }
 
     /**
      * Starts a broker. The broker is not ready yet when this method returns; see {@link #whenReady()}.
      *
-     * @throws RefusedException if the data directory or a port is unavailable
+     * @throws StartupException if the data directory or a port is unavailable
      * @throws io.millrace.broker.config.InvalidSettingsException if the settings conflict with the data directory
      */
     public static Broker start(BrokerSettings settings) {
@@ -93,38 +95,38 @@ public final class Broker implements AutoCloseable {
                 Version.TEXT,
                 settings.brokerId(),
                 settings.cluster().name(),
-                settings.frontDoor().advertised(),
+                settings.clientListener().advertised(),
                 settings.http().address(),
                 settings.cluster().address(),
                 settings.dataDir().toAbsolutePath().normalize());
         FileDescriptors.ofProcess().adviceAtStart().ifPresent(LOG::info);
         MemoryLimit.ofProcess().warningAtStart().ifPresent(LOG::warn);
         DataDirectory directory = DataDirectory.open(settings);
-        BrokerLinks links = null;
+        BrokerListeners listeners = null;
         try {
             PortCheck.check(settings);
             NativeLibraries.load(directory.nativeLibraries());
             Readiness readiness = new Readiness();
             ManagementBackend management = new ManagementBackend();
-            links = BrokerLinks.open(settings, () -> directory.clusterId().orElse(""));
+            listeners = BrokerListeners.open(settings, () -> directory.clusterId().orElse(""));
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
             BootstrapService bootstrap = new BootstrapService(settings, directory);
             ActorSystem<?> system = ActorSystem.create(
                     BrokerGuardian.create(
-                            new BrokerResources(settings, directory, links, bootstrap, readiness, management, metrics)),
+                            new BrokerResources(settings, directory, listeners, bootstrap, readiness, management, metrics)),
                     settings.cluster().name(),
                     ActorSystemSetup.create(
-                            BootstrapSetup.create(ReplicationLinks.withRole(settings, links.peers())),
+                            BootstrapSetup.create(ReplicationNetwork.withRole(settings, listeners.peers())),
                             management,
                             bootstrap,
-                            links.limits(),
-                            new JournalForces(metrics::journalForced)));
+                            listeners.limits(),
+                            new JournalFsyncListener(metrics::recordJournalFsync)));
             long systemNanos = System.nanoTime();
             var unused = readiness.whenReady().thenRun(() -> logReady(settings, startedNanos, systemNanos));
-            return new Broker(system, readiness, ended(system, directory, links, metrics));
+            return new Broker(system, readiness, termination(system, directory, listeners, metrics));
         } catch (RuntimeException e) {
-            if (links != null) {
-                links.close();
+            if (listeners != null) {
+                listeners.close();
             }
             directory.close();
             throw e;
@@ -145,15 +147,15 @@ public final class Broker implements AutoCloseable {
     }
 
     /** Returns a stage that completes when the broker has terminated and released its data directory. */
-    public CompletionStage<Ended> whenEnded() {
-        return ended.minimalCompletionStage();
+    public CompletionStage<Termination> whenTerminated() {
+        return termination.minimalCompletionStage();
     }
 
-    Ended awaitTermination() throws InterruptedException {
+    Termination awaitTermination() throws InterruptedException {
         try {
-            return ended.get();
+            return termination.get();
         } catch (ExecutionException e) {
-            return new Ended(Ended.Kind.REFUSED, "the broker terminated with " + e.getCause());
+            return new Termination(Termination.Kind.REFUSED, "the broker terminated with " + e.getCause());
         }
     }
 
@@ -161,47 +163,47 @@ public final class Broker implements AutoCloseable {
     @Override
     public void close() {
         CoordinatedShutdown.get(system).runAll(Closed.INSTANCE);
-        ended.join();
+        termination.join();
     }
 
-    private static CompletableFuture<Ended> ended(
-            ActorSystem<?> system, DataDirectory directory, BrokerLinks links, BrokerMetrics metrics) {
+    private static CompletableFuture<Termination> termination(
+            ActorSystem<?> system, DataDirectory directory, BrokerListeners listeners, BrokerMetrics metrics) {
         return system.getWhenTerminated().toCompletableFuture().handle((done, thrown) -> {
-            links.close();
+            listeners.close();
             directory.close();
             metrics.close();
-            return endedBy(system);
+            return terminationOf(system);
         });
     }
 
-    private static Ended endedBy(ActorSystem<?> system) {
+    private static Termination terminationOf(ActorSystem<?> system) {
         Optional<CoordinatedShutdown.Reason> reason =
                 CoordinatedShutdown.get(system).getShutdownReason();
         if (reason.isPresent() && reason.get() instanceof Refusal refusal) {
-            return new Ended(Ended.Kind.REFUSED, refusal.why());
+            return new Termination(Termination.Kind.REFUSED, refusal.reason());
         }
         if (reason.isPresent() && reason.get() instanceof Misconfiguration conflict) {
-            return new Ended(Ended.Kind.MISCONFIGURED, conflict.why());
+            return new Termination(Termination.Kind.MISCONFIGURED, conflict.reason());
         }
         if (reason.isPresent() && reason.get() instanceof OutOfSpace full) {
-            return new Ended(Ended.Kind.OUT_OF_SPACE, "The disk is full: " + full.what());
+            return new Termination(Termination.Kind.OUT_OF_SPACE, "The disk is full: " + full.operation());
         }
         if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.actorSystemTerminateReason())) {
-            return new Ended(Ended.Kind.FAILED, "This broker cannot continue after a fatal error; see the log above");
+            return new Termination(Termination.Kind.FAILED, "This broker cannot continue after a fatal error; see the log above");
         }
-        if (Removal.stops(system)) {
-            return new Ended(
-                    Ended.Kind.REMOVED,
+        if (ClusterRemoval.isShutdownReason(system)) {
+            return new Termination(
+                    Termination.Kind.REMOVED,
                     "This broker was removed from the cluster because it lost contact with other brokers");
         }
         if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.clusterJoinUnsuccessfulReason())) {
-            return new Ended(
-                    Ended.Kind.NOT_JOINED,
+            return new Termination(
+                    Termination.Kind.NOT_JOINED,
                     "This broker could not join the cluster in time. If this repeats, check that the other"
                             + " brokers are running and can reach it at "
                             + system.address().hostPort() + " (millrace.cluster.host and port)");
         }
-        return new Ended(Ended.Kind.STOPPED, "stopped");
+        return new Termination(Termination.Kind.STOPPED, "stopped");
     }
 
     private static void logReady(BrokerSettings settings, long startedNanos, long systemNanos) {

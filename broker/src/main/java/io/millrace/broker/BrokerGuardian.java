@@ -1,5 +1,10 @@
 package io.millrace.broker;
 
+import io.millrace.broker.replicas.LeaderEvacuator;
+import io.millrace.broker.cluster.controller.RegistrationTracker;
+import io.millrace.broker.cluster.controller.Registrar;
+import io.millrace.broker.api.Readiness;
+import io.millrace.broker.api.ApiException;
 import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
@@ -18,19 +23,19 @@ import akka.cluster.typed.Subscribe;
 import akka.management.javadsl.AkkaManagement;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
-import io.millrace.broker.data.KnownMembers;
-import io.millrace.broker.data.RefusedException;
-import io.millrace.broker.grpc.GrpcServer;
-import io.millrace.broker.membership.ClusterFormation;
-import io.millrace.broker.membership.Removal;
-import io.millrace.controller.MetadataReplica;
-import io.millrace.controller.MetadataView;
+import io.millrace.broker.storage.KnownMembers;
+import io.millrace.broker.storage.StartupException;
+import io.millrace.broker.listener.grpc.GrpcServer;
+import io.millrace.broker.cluster.ClusterFormation;
+import io.millrace.broker.cluster.ClusterRemoval;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.partition.replica.BrokerRole;
-import io.millrace.partition.replica.JournalOutOfSpace;
-import io.millrace.partition.replica.OutOfSpace;
-import io.millrace.partition.replica.PartitionControl;
-import io.millrace.partition.replica.ReplicaMessage;
+import io.millrace.partition.hosting.BrokerRole;
+import io.millrace.partition.raft.runtime.JournalOutOfSpace;
+import io.millrace.partition.raft.log.storage.OutOfSpace;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -148,7 +153,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 (binding, failure) -> failure == null
                         ? Event.CLIENT_PORT_BOUND
                         : new BindFailed(
-                                "millrace.client (" + settings.frontDoor().address() + ")", failure));
+                                "millrace.client (" + settings.clientListener().address() + ")", failure));
         context.pipeToSelf(
                 AkkaManagement.get(system).start(),
                 (uri, failure) -> failure == null
@@ -175,13 +180,13 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     /** On shutdown, leadership is transferred before the port closes, while the broker still forwards requests. */
     private Behavior<Command> onClientPortBound() {
-        readiness.met(Readiness.Condition.SERVING);
+        readiness.markMet(Readiness.Condition.SERVING);
         ActorSystem<Void> system = getContext().getSystem();
         String phase = CoordinatedShutdown.PhaseBeforeServiceUnbind();
         CoordinatedShutdown.get(system).addTask(phase, "transfer-leadership", () -> {
             // Runs outside the actor. If the broker was removed from the cluster, the others have elected new leaders.
             readiness.stopServing();
-            return Removal.stops(system)
+            return ClusterRemoval.isShutdownReason(system)
                     ? CompletableFuture.completedFuture(Done.done())
                     : evacuator.evacuateForShutdown();
         });
@@ -200,7 +205,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
 
     private Behavior<Command> onBindFailed(BindFailed message) {
         return refuseToRun("cannot open " + message.listener() + ": "
-                + FailureException.unwrap(message.cause()).getMessage());
+                + ApiException.unwrap(message.cause()).getMessage());
     }
 
     private Behavior<Command> onFormationFailed(FormationFailed message) {
@@ -210,7 +215,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     }
 
     private Behavior<Command> onJoined() {
-        readiness.met(Readiness.Condition.JOINED);
+        readiness.markMet(Readiness.Condition.JOINED);
         openMetadataReplica();
         registration.register();
         return this;
@@ -235,7 +240,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
      * this broker, so it is repeated until the metadata has caught up.
      */
     private Behavior<Command> openMetadataReplica() {
-        core.replicas().tell(MetadataReplica.idOn(settings.brokerId()), ReplicaMessage.Open.INSTANCE);
+        core.replicas().send(MetadataReplica.idOn(settings.brokerId()), ReplicaMessage.Open.INSTANCE);
         if (!shared.metadata().caughtUp()) {
             timers.startSingleTimer(Tick.OPEN_METADATA, OPEN_METADATA_INTERVAL);
         }
@@ -246,15 +251,15 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         MetadataView.State state = message.state();
         if (state.failure().isPresent()) {
             String problem = state.failure().get();
-            return OutOfSpace.isSaidBy(problem)
+            return OutOfSpace.matchesMessage(problem)
                     ? shutDown(new Broker.OutOfSpace(problem))
                     : refuseToRun("this broker's replica of the cluster's metadata has failed: " + problem);
         }
         ClusterMetadata metadata = state.metadata();
         saveMembers(metadata);
         if (state.caughtUp()) {
-            readiness.met(Readiness.Condition.METADATA);
-            resources.metrics().topicsAre(metadata.topics().keySet());
+            readiness.markMet(Readiness.Condition.METADATA);
+            resources.metrics().retainTopics(metadata.topics().keySet());
             registration.registerIfOutdated(metadata);
             evacuator.evacuateIfDrainStarted(metadata);
         }
@@ -265,7 +270,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private void saveMembers(ClusterMetadata metadata) {
         try {
             resources.dataDirectory().updateMembers(KnownMembers.of(metadata));
-        } catch (RefusedException e) {
+        } catch (StartupException e) {
             LOG.warn("Cannot record the cluster's members: {}", e.getMessage());
         }
     }
@@ -273,16 +278,16 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
     private Behavior<Command> onRegistrationEnded(RegistrationEnded message) {
         if (message.outcome() instanceof Registrar.Refused rejected) {
             return rejected.permanent()
-                    ? shutDown(new Broker.Misconfiguration(rejected.why()))
-                    : refuseToRun(rejected.why());
+                    ? shutDown(new Broker.Misconfiguration(rejected.reason()))
+                    : refuseToRun(rejected.reason());
         }
         if (message.outcome() instanceof Registrar.Registered registered) {
             try {
                 registration.onRegistered(registered.index());
-            } catch (RefusedException e) {
+            } catch (StartupException e) {
                 return refuseToRun(String.valueOf(e.getMessage()));
             }
-            readiness.met(Readiness.Condition.REGISTERED);
+            readiness.markMet(Readiness.Condition.REGISTERED);
             core.startReplicaManager();
             // A setting may have changed during the registration. If the local metadata is still behind, its next
             // change triggers the same check.

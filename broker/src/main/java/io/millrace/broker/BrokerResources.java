@@ -1,16 +1,17 @@
 package io.millrace.broker;
 
+import io.millrace.broker.api.Readiness;
 import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.data.DataDirectory;
-import io.millrace.broker.management.ManagementBackend;
-import io.millrace.broker.membership.BootstrapService;
-import io.millrace.broker.metrics.BrokerMetrics;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.broker.listener.http.ManagementBackend;
+import io.millrace.broker.cluster.BootstrapService;
+import io.millrace.broker.observability.metrics.BrokerMetrics;
 
 /** The objects that {@link Broker} creates before the actor system starts. It also closes those that need closing. */
 record BrokerResources(
         BrokerSettings settings,
         DataDirectory dataDirectory,
-        BrokerLinks connections,
+        BrokerListeners connections,
         BootstrapService bootstrap,
         Readiness readiness,
         ManagementBackend management,

@@ -1,5 +1,7 @@
 package io.millrace.broker;
 
+import io.millrace.broker.replicas.ReplicaManager;
+import io.millrace.broker.replicas.LocalReplicaHost;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
@@ -8,33 +10,33 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.Member;
 import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.disk.DiskWatch;
-import io.millrace.broker.group.GroupCoordinatorSettings;
-import io.millrace.broker.group.GroupCoordinators;
-import io.millrace.broker.group.assign.Assignors;
-import io.millrace.broker.group.state.GroupMachine;
-import io.millrace.broker.load.LoadReporter;
-import io.millrace.broker.membership.CrashDetector;
-import io.millrace.broker.membership.JoinWatch;
-import io.millrace.broker.membership.ReplicationLinks;
-import io.millrace.broker.membership.SingletonWatch;
-import io.millrace.broker.membership.SplitWatch;
+import io.millrace.broker.storage.DiskMonitor;
+import io.millrace.broker.coordinator.group.GroupCoordinatorSettings;
+import io.millrace.broker.coordinator.group.GroupCoordinatorManager;
+import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.coordinator.group.state.GroupStateMachine;
+import io.millrace.broker.cluster.controller.LoadReporter;
+import io.millrace.broker.cluster.CrashDetector;
+import io.millrace.broker.cluster.JoinWatchdog;
+import io.millrace.broker.cluster.ReplicationNetwork;
+import io.millrace.broker.cluster.SingletonWatchdog;
+import io.millrace.broker.cluster.SplitWatchdog;
 import io.millrace.broker.routing.BrokerReachability;
 import io.millrace.broker.routing.LeaderDirectory;
 import io.millrace.controller.Controller;
-import io.millrace.controller.ControllerCommand;
+import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.ControllerSingleton;
-import io.millrace.controller.MetadataReplica;
-import io.millrace.partition.replica.BrokerWatch;
-import io.millrace.partition.replica.Campaigns;
-import io.millrace.partition.replica.Disk;
-import io.millrace.partition.replica.DiskSpace;
-import io.millrace.partition.replica.LeaderObserved;
-import io.millrace.partition.replica.LedPartitions;
-import io.millrace.partition.replica.MoveThrottle;
-import io.millrace.partition.replica.ReplicaContext;
-import io.millrace.partition.replica.ReplicaSharding;
-import io.millrace.partition.replica.Scrubber;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
+import io.millrace.partition.raft.runtime.ElectionLimiter;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.raft.runtime.ReassignmentThrottle;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.hosting.ReplicaSharding;
+import io.millrace.partition.hosting.Scrubber;
 import java.nio.file.Files;
 import java.time.Clock;
 import java.util.List;
@@ -55,12 +57,12 @@ final class CoreServices {
     private final BrokerResources resources;
     private final BrokerSettings settings;
     private final SharedState shared;
-    private final BrokerWatch brokerWatch = new BrokerWatch();
+    private final BrokerReachabilityWatcher brokerWatch = new BrokerReachabilityWatcher();
     private final LedPartitions ledPartitions = new LedPartitions();
 
     private final ActorRef<LeaderDirectory.Command> leaderDirectory;
-    private final GroupMachine.Limits groupLimits;
-    private final Replicas replicas;
+    private final GroupStateMachine.Limits groupLimits;
+    private final LocalReplicaHost replicas;
     private final ActorRef<ControllerCommand> controller;
 
     /** @param onMemberUp called from another actor for each cluster member that is up */
@@ -75,14 +77,14 @@ final class CoreServices {
                 LeaderDirectory.create(settings.brokerId(), resources::clusterId, shared.leaders()),
                 "leader-directory");
         context.spawn(BrokerReachability.create(leaderDirectory, brokerWatch, onMemberUp), "broker-reachability");
-        this.groupLimits = new GroupMachine.Limits(
+        this.groupLimits = new GroupStateMachine.Limits(
                 GROUPS_MAX,
                 GROUP_MEMBERS_MAX,
                 settings.groupOffsetsRetention().toMillis(),
-                settings.raft().deposedMillisMax());
+                settings.raft().staleLeaderMillisMax());
         ActorRef<LeaderObserved> leaderObserver = startGroupCoordinators();
         startDiskMonitors();
-        this.replicas = new Replicas(
+        this.replicas = new LocalReplicaHost(
                 shared.liveSettings(), resources.dataDirectory(), shared.metadata(), shared.liveness(), leaderObserver);
         replicas.start(context.getSystem(), replicaContext());
         this.controller = ControllerSingleton.start(context.getSystem(), controllerBehavior());
@@ -93,11 +95,11 @@ final class CoreServices {
         return leaderDirectory;
     }
 
-    GroupMachine.Limits groupLimits() {
+    GroupStateMachine.Limits groupLimits() {
         return groupLimits;
     }
 
-    Replicas replicas() {
+    LocalReplicaHost replicas() {
         return replicas;
     }
 
@@ -129,12 +131,12 @@ final class CoreServices {
     private void startMembershipMonitors() {
         ActorSystem<Void> system = context.getSystem();
         var peers = resources.connections().peers();
-        context.spawn(ReplicationLinks.keeper(peers), "replication-links");
-        context.spawn(JoinWatch.of(system), "join-watch");
-        context.spawn(SplitWatch.of(system, resources.bootstrap(), peers), "split-watch");
+        context.spawn(ReplicationNetwork.membershipListener(peers), "replication-links");
+        context.spawn(JoinWatchdog.of(system), "join-watch");
+        context.spawn(SplitWatchdog.of(system, resources.bootstrap(), peers), "split-watch");
         context.spawn(CrashDetector.create(), "crash-detector");
         context.spawn(
-                SingletonWatch.of(system, List.of(ReplicaSharding.COORDINATOR_PATH, ControllerSingleton.PATH)),
+                SingletonWatchdog.of(system, List.of(ReplicaSharding.COORDINATOR_PATH, ControllerSingleton.PATH)),
                 "singleton-watch");
         context.spawn(shared.liveness().tracker(), "broker-liveness");
     }
@@ -143,15 +145,15 @@ final class CoreServices {
     private ActorRef<LeaderObserved> startGroupCoordinators() {
         GroupCoordinatorSettings coordinatorSettings = new GroupCoordinatorSettings(
                 groupLimits,
-                Assignors.found(),
+                AssignorRegistry.discover(),
                 shared.metadata(),
                 SharedState::monotonicMillis,
                 System::currentTimeMillis,
-                Replicas.GROUPS_SEGMENT_BYTES);
-        ActorRef<GroupCoordinators.Command> coordinators =
-                context.spawn(GroupCoordinators.create(leaderDirectory, coordinatorSettings), "group-coordinators");
+                LocalReplicaHost.GROUPS_SEGMENT_BYTES);
+        ActorRef<GroupCoordinatorManager.Command> coordinators =
+                context.spawn(GroupCoordinatorManager.create(leaderDirectory, coordinatorSettings), "group-coordinators");
         Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
-            coordinators.tell(new GroupCoordinators.Observed(observed));
+            coordinators.tell(new GroupCoordinatorManager.Observed(observed));
             return Behaviors.same();
         });
         return context.spawn(forwarder, "leader-observer");
@@ -159,7 +161,7 @@ final class CoreServices {
 
     private void startDiskMonitors() {
         context.spawn(
-                DiskWatch.create(
+                DiskMonitor.create(
                         settings.diskReserve(),
                         () -> Files.getFileStore(resources.dataDirectory().path())
                                 .getUsableSpace(),
@@ -168,7 +170,7 @@ final class CoreServices {
                 logDispatcher());
         if (settings.scrubBytesPerSecond() > 0) {
             context.spawn(
-                    Scrubber.create(shared.openLogs(), settings.scrubBytesPerSecond(), settings.scrubRest()),
+                    Scrubber.create(shared.openLogs(), settings.scrubBytesPerSecond(), settings.scrubInterval()),
                     "scrubber",
                     logDispatcher());
         }
@@ -185,8 +187,8 @@ final class CoreServices {
                 replicas,
                 resources.connections().peers(),
                 brokerWatch,
-                new Campaigns(),
-                new MoveThrottle(() -> shared.liveSettings().get().moveBytesPerSecond()),
+                new ElectionLimiter(),
+                new ReassignmentThrottle(() -> shared.liveSettings().get().reassignmentBytesPerSecond()),
                 resources.metrics().replicas(),
                 resources::clusterId,
                 SharedState::monotonicMillis,
@@ -196,7 +198,7 @@ final class CoreServices {
     private Behavior<ControllerCommand> controllerBehavior() {
         return Controller.create(
                 settings.brokerId(),
-                MetadataReplica.on(settings.brokerId(), replicas),
+                MetadataReplica.proposerFor(settings.brokerId(), replicas),
                 replicas,
                 shared.metadata(),
                 shared.liveness(),
@@ -212,7 +214,7 @@ final class CoreServices {
                         ledPartitions,
                         () -> shared.diskReport().space() != DiskSpace.NORMAL,
                         controller,
-                        settings.leaders().reportInterval(),
+                        settings.leaderBalance().reportInterval(),
                         System::nanoTime),
                 "load-reporter");
     }

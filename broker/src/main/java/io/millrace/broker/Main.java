@@ -3,10 +3,10 @@ package io.millrace.broker;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.config.SettingsLoader;
-import io.millrace.broker.data.DataDirectory;
-import io.millrace.broker.data.RefusedException;
-import io.millrace.broker.disk.RoomOnDisk;
-import io.millrace.broker.logging.Logging;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.broker.storage.StartupException;
+import io.millrace.broker.storage.FreeSpaceWaiter;
+import io.millrace.broker.observability.logging.Logging;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -77,12 +77,12 @@ public final class Main implements Callable<Integer> {
         CommandLine commandLine = new CommandLine(new Main());
         // Print one line, as for other errors. The full help text would bury the message.
         commandLine.setParameterExceptionHandler((thrown, given) -> {
-            String what = thrown instanceof CommandLine.UnmatchedArgumentException unmatched
+            String problem = thrown instanceof CommandLine.UnmatchedArgumentException unmatched
                             && !unmatched.isUnknownOption()
                             && !unmatched.getUnmatched().isEmpty()
                     ? "'" + unmatched.getUnmatched().get(0) + "' is not an option; use --config to specify a file"
                     : thrown.getMessage();
-            errors.println("millrace: " + what + "; see 'millrace broker start --help'");
+            errors.println("millrace: " + problem + "; see 'millrace broker start --help'");
             return EXIT_CONFIGURATION;
         });
         commandLine.setExecutionExceptionHandler((thrown, command, parsed) -> {
@@ -91,7 +91,7 @@ public final class Main implements Callable<Integer> {
                 invalid.problems().forEach(problem -> errors.println("  " + problem));
                 return EXIT_CONFIGURATION;
             }
-            if (thrown instanceof RefusedException) {
+            if (thrown instanceof StartupException) {
                 errors.println("millrace: " + thrown.getMessage());
                 return EXIT_REFUSED;
             }
@@ -112,42 +112,42 @@ public final class Main implements Callable<Integer> {
             return 0;
         }
         Logging.configure(settings);
-        HaltWhenStuck halting = HaltWhenStuck.install(settings.shutdownTimeout());
+        ShutdownWatchdog watchdog = ShutdownWatchdog.install(settings.shutdownTimeout());
         RestartBackoff backoff = new RestartBackoff();
         boolean hasRun = false;
         while (true) {
-            RoomOnDisk.awaitStart(settings.dataDir(), settings.diskReserve());
-            Broker.Ended ended;
+            FreeSpaceWaiter.awaitStart(settings.dataDir(), settings.diskReserve());
+            Broker.Termination termination;
             Duration readyFor;
             try (Broker broker = Broker.start(settings)) {
-                halting.watch(broker);
+                watchdog.watch(broker);
                 CompletableFuture<Long> readyNanos =
                         broker.whenReady().toCompletableFuture().thenApply(ready -> System.nanoTime());
-                ended = broker.awaitTermination();
+                termination = broker.awaitTermination();
                 long endNanos = System.nanoTime();
                 readyFor = Duration.ofNanos(endNanos - readyNanos.getNow(endNanos));
-            } catch (RefusedException e) {
+            } catch (StartupException e) {
                 if (!hasRun) {
                     throw e;
                 }
                 // An earlier start succeeded, so this may be a temporary network or DNS outage.
                 Duration delay = backoff.next(Duration.ZERO);
                 LOG.warn("{}; retrying in {} s", e.getMessage(), delay.toSeconds());
-                halting.sleepBeforeRestart(delay);
+                watchdog.sleepBeforeRestart(delay);
                 continue;
             }
             hasRun = true;
-            if (ended.kind() == Broker.Ended.Kind.STOPPED) {
+            if (termination.kind() == Broker.Termination.Kind.STOPPED) {
                 return 0;
-            } else if (!ended.kind().mayStartAgain()) {
-                LOG.error("{}", ended.reason());
-                return ended.kind() == Broker.Ended.Kind.MISCONFIGURED ? EXIT_CONFIGURATION : EXIT_REFUSED;
+            } else if (!termination.kind().isRestartable()) {
+                LOG.error("{}", termination.reason());
+                return termination.kind() == Broker.Termination.Kind.MISCONFIGURED ? EXIT_CONFIGURATION : EXIT_REFUSED;
             }
             Duration delay = backoff.next(readyFor);
-            LOG.warn("{}; restarting in {} s", ended.reason(), delay.toSeconds());
-            halting.sleepBeforeRestart(delay);
-            if (ended.kind() == Broker.Ended.Kind.OUT_OF_SPACE) {
-                RoomOnDisk.await(settings.dataDir(), settings.diskReserve());
+            LOG.warn("{}; restarting in {} s", termination.reason(), delay.toSeconds());
+            watchdog.sleepBeforeRestart(delay);
+            if (termination.kind() == Broker.Termination.Kind.OUT_OF_SPACE) {
+                FreeSpaceWaiter.await(settings.dataDir(), settings.diskReserve());
             }
         }
     }

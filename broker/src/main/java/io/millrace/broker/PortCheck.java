@@ -2,7 +2,7 @@ package io.millrace.broker;
 
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.HostPort;
-import io.millrace.broker.data.RefusedException;
+import io.millrace.broker.storage.StartupException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -30,11 +30,11 @@ final class PortCheck {
         check(
                 "millrace.client.host",
                 "millrace.client.port",
-                settings.frontDoor().address(),
+                settings.clientListener().address(),
                 problems);
         check("millrace.http.host", "millrace.http.port", settings.http().address(), problems);
         if (!problems.isEmpty()) {
-            throw new RefusedException(String.join("\n", problems));
+            throw new StartupException(String.join("\n", problems));
         }
     }
 
@@ -42,9 +42,9 @@ final class PortCheck {
         String setting = hostSetting;
         try {
             InetAddress host = InetAddress.getByName(address.host());
-            listenBriefly(host, 0); // fails if the address is not local
+            tryBind(host, 0); // fails if the address is not local
             setting = portSetting;
-            listenBriefly(host, address.port());
+            tryBind(host, address.port());
         } catch (UnknownHostException e) {
             problems.add(hostSetting + ": cannot resolve host '" + address.host() + "'");
         } catch (IOException e) {
@@ -52,7 +52,7 @@ final class PortCheck {
         }
     }
 
-    private static void listenBriefly(InetAddress host, int port) throws IOException {
+    private static void tryBind(InetAddress host, int port) throws IOException {
         try (ServerSocket socket = new ServerSocket()) {
             // Like the real listeners, ignore connections in TIME_WAIT from a previous run.
             socket.setReuseAddress(true);

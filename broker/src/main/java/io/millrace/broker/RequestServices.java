@@ -1,24 +1,27 @@
 package io.millrace.broker;
 
+import io.millrace.broker.cluster.controller.ProducerIdManager;
+import io.millrace.broker.cluster.controller.LeaderTransferClient;
+import io.millrace.broker.cluster.controller.ControllerClient;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.group.GroupLags;
-import io.millrace.broker.group.Groups;
-import io.millrace.broker.grpc.AnswerMemory;
-import io.millrace.broker.grpc.GrpcServer;
-import io.millrace.broker.grpc.JsonActions;
-import io.millrace.broker.grpc.TopicLookup;
-import io.millrace.broker.health.ClockWatch;
-import io.millrace.broker.health.FileDescriptors;
-import io.millrace.broker.health.Health;
-import io.millrace.broker.health.HealthWatch;
-import io.millrace.broker.management.ManagementBackend;
-import io.millrace.broker.metrics.BrokerGauges;
-import io.millrace.broker.routing.Inspection;
+import io.millrace.broker.coordinator.group.GroupLagCache;
+import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
+import io.millrace.broker.listener.grpc.ResponseMemoryPool;
+import io.millrace.broker.listener.grpc.GrpcServer;
+import io.millrace.broker.listener.grpc.JsonActions;
+import io.millrace.broker.listener.grpc.TopicLookup;
+import io.millrace.broker.observability.health.ClockMonitor;
+import io.millrace.broker.observability.health.FileDescriptors;
+import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.observability.health.HealthMonitor;
+import io.millrace.broker.listener.http.ManagementBackend;
+import io.millrace.broker.observability.metrics.BrokerGauges;
+import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.ReplicaInspector;
@@ -62,14 +65,14 @@ final class RequestServices {
         ActorSystem<Void> system = context.getSystem();
         LiveSettings liveSettings = shared.liveSettings();
         PartitionGateway gateway = startGateway();
-        Inspection inspection = startInspection();
-        Health health = startHealthChecks(inspection);
-        TopicChanges topicChanges = new TopicChanges(
+        InspectionService inspection = startInspection();
+        HealthService health = startHealthChecks(inspection);
+        ControllerClient topicChanges = new ControllerClient(
                 system, core.controller(), () -> shared.metadata().current().appliedIndex());
         TopicLookup topics = new TopicLookup(shared.metadata()::current, resources.readiness());
-        Groups groups = new Groups(topics::metadata, gateway, topicChanges, core.groupLimits());
-        AnswerMemory responseMemory =
-                new AnswerMemory(() -> liveSettings.get().frontDoor().answerBytesMax());
+        GroupCoordinatorClient groups = new GroupCoordinatorClient(topics::metadata, gateway, topicChanges, core.groupLimits());
+        ResponseMemoryPool responseMemory =
+                new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
         registerGauges(gateway, responseMemory, health, groups);
 
         GrpcServer.Backend grpcBackend = new GrpcServer.Backend(
@@ -78,8 +81,8 @@ final class RequestServices {
                 gateway,
                 shared.leaders(),
                 topicChanges,
-                new LeaderChanges(system, core.controller()),
-                new ProducerIds(system, core.controller(), settings.brokerId()),
+                new LeaderTransferClient(system, core.controller()),
+                new ProducerIdManager(system, core.controller(), settings.brokerId()),
                 groups,
                 inspection,
                 shared.liveness()::isAlive,
@@ -87,8 +90,8 @@ final class RequestServices {
                 shared.diskReport(),
                 responseMemory,
                 shared.clocks()::latestMillis,
-                resources.metrics().requests()::failed);
-        ManagementBackend.Parts httpBackend = new ManagementBackend.Parts(
+                resources.metrics().requests()::recordError);
+        ManagementBackend.Components httpBackend = new ManagementBackend.Components(
                 settings.brokerId(),
                 resources.readiness(),
                 shared.metadata(),
@@ -101,15 +104,15 @@ final class RequestServices {
                 shared.diskReport(),
                 resources.metrics(),
                 health,
-                JsonActions.over(liveSettings, grpcBackend),
+                JsonActions.create(liveSettings, grpcBackend),
                 liveSettings);
-        resources.management().complete(httpBackend);
+        resources.management().initialize(httpBackend);
         return grpcBackend;
     }
 
     private PartitionGateway startGateway() {
         List<ActorRef<RequestRouter.Command>> routers = new ArrayList<>();
-        for (int i = 0; i < settings.frontDoor().routers(); i++) {
+        for (int i = 0; i < settings.clientListener().routers(); i++) {
             routers.add(context.spawn(
                     RequestRouter.create(
                             shared.leaders(),
@@ -123,39 +126,39 @@ final class RequestServices {
         return new PartitionGateway(
                 routers,
                 SharedState::monotonicMillis,
-                () -> liveSettings.get().frontDoor().pendingBytesMax(),
-                () -> liveSettings.get().frontDoor().pendingRequestsMax(),
+                () -> liveSettings.get().clientListener().pendingBytesMax(),
+                () -> liveSettings.get().clientListener().pendingRequestsMax(),
                 resources.metrics().requests());
     }
 
-    private Inspection startInspection() {
+    private InspectionService startInspection() {
         ActorSystem<Void> system = context.getSystem();
-        return new Inspection(
+        return new InspectionService(
                 shared.leaders(),
                 core.leaderDirectory(),
                 context.spawn(ReplicaInspector.create(core.replicas()), "replica-inspector"),
                 behavior -> system.systemActorOf(behavior, "leaders-awaited-" + UUID.randomUUID(), Props.empty()));
     }
 
-    private Health startHealthChecks(Inspection inspection) {
-        context.spawn(ClockWatch.create(settings.brokerId(), shared.clocks()), "clock-watch");
-        HealthWatch.Sources sources = new HealthWatch.Sources(
+    private HealthService startHealthChecks(InspectionService inspection) {
+        context.spawn(ClockMonitor.create(settings.brokerId(), shared.clocks()), "clock-watch");
+        HealthMonitor.Sources sources = new HealthMonitor.Sources(
                 settings.brokerId(),
                 resources.readiness(),
                 shared.metadata(),
                 shared.liveness()::isAlive,
                 shared.leaders(),
                 inspection,
-                resources.metrics().replicas()::isAsleep,
+                resources.metrics().replicas()::isQuiesced,
                 settings.diskReserve(),
                 shared.diskReport(),
                 FileDescriptors::ofProcess,
                 resources.connections().limits()::reached,
                 shared.clocks());
-        return new Health(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
+        return new HealthService(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
     }
 
-    private void registerGauges(PartitionGateway gateway, AnswerMemory responseMemory, Health health, Groups groups) {
+    private void registerGauges(PartitionGateway gateway, ResponseMemoryPool responseMemory, HealthService health, GroupCoordinatorClient groups) {
         BrokerGauges.Sources sources = new BrokerGauges.Sources(
                 settings.brokerId(),
                 Version.TEXT,
@@ -170,10 +173,10 @@ final class RequestServices {
                 settings.diskReserve(),
                 shared.diskReport(),
                 resources.connections().peers(),
-                resources.connections().clients()::count,
+                resources.connections().clients()::connectionCount,
                 health,
-                GroupLags.of(groups, this::isLedLocally, SharedState::monotonicMillis));
-        resources.metrics().show(sources);
+                GroupLagCache.of(groups, this::isLedLocally, SharedState::monotonicMillis));
+        resources.metrics().registerGauges(sources);
     }
 
     /** Called from any thread. */

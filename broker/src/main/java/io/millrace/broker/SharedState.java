@@ -2,13 +2,13 @@ package io.millrace.broker;
 
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.disk.DiskReport;
-import io.millrace.broker.health.Clocks;
+import io.millrace.broker.storage.DiskReport;
+import io.millrace.broker.observability.health.ClusterClock;
 import io.millrace.broker.routing.LeaderView;
-import io.millrace.controller.BrokerLiveness;
-import io.millrace.controller.MetadataView;
-import io.millrace.partition.log.CacheSpace;
-import io.millrace.partition.replica.OpenLogs;
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.cache.OpenLogs;
 import java.util.concurrent.TimeUnit;
 
 /** The thread-safe objects through which a broker's components share state without sending messages. */
@@ -18,9 +18,9 @@ record SharedState(
         BrokerLiveness liveness,
         LeaderView leaders,
         DiskReport diskReport,
-        CacheSpace caches,
+        CacheBudget caches,
         OpenLogs openLogs,
-        Clocks clocks) {
+        ClusterClock clocks) {
 
     static SharedState create(BrokerSettings settings) {
         MetadataView metadata = new MetadataView();
@@ -30,9 +30,9 @@ record SharedState(
                 new BrokerLiveness(),
                 new LeaderView(),
                 new DiskReport(),
-                new CacheSpace(settings.cache()),
+                new CacheBudget(settings.cache()),
                 new OpenLogs(),
-                new Clocks(System::currentTimeMillis, SharedState::monotonicMillis));
+                new ClusterClock(System::currentTimeMillis, SharedState::monotonicMillis));
     }
 
     /** The monotonic clock that all components use for timeouts and deadlines. */

@@ -17,12 +17,12 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Tests for altering topics that are in use. */
-class AlterTopicTest extends WithOneBroker {
+class AlterTopicTest extends SingleBrokerTestBase {
     private static AlterTopicRequest.Builder of(String topic) {
         return AlterTopicRequest.newBuilder().setName(topic);
     }
 
-    private static Topic described(String topic) {
+    private static Topic describe(String topic) {
         return admin.describeTopic(
                         DescribeTopicRequest.newBuilder().setName(topic).build())
                 .getTopic();
@@ -39,10 +39,10 @@ class AlterTopicTest extends WithOneBroker {
         assertThat(altered.getSettingsMap())
                 .containsEntry("max.message.bytes", "1000")
                 .containsEntry("retention.ms", "3600000");
-        assertThat(described(topic)).isEqualTo(altered);
-        Told told = failure(() -> messages.produce(records(topic, 0, value("x".repeat(2_000)))));
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(told.data()).containsEntry("limit_bytes", "1000");
+        assertThat(describe(topic)).isEqualTo(altered);
+        GrpcError error = failure(() -> messages.produce(records(topic, 0, value("x".repeat(2_000)))));
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.data()).containsEntry("limit_bytes", "1000");
         assertThat(failure(() -> messages.produce(batches(topic, batch("x".repeat(2_000)))))
                         .reason())
                 .isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
@@ -59,9 +59,9 @@ class AlterTopicTest extends WithOneBroker {
         messages.produce(compressed);
 
         admin.alterTopic(of(topic).putSettings("compression.types", "zstd").build());
-        Told told = failure(() -> messages.produce(compressed));
-        assertThat(told.reason()).isEqualTo(ErrorReason.COMPRESSION_NOT_ALLOWED);
-        assertThat(told.data()).containsEntry("allowed", "zstd");
+        GrpcError error = failure(() -> messages.produce(compressed));
+        assertThat(error.reason()).isEqualTo(ErrorReason.COMPRESSION_NOT_ALLOWED);
+        assertThat(error.data()).containsEntry("allowed", "zstd");
 
         admin.alterTopic(of(topic).putSettings("compression.types", "gzip,zstd").build());
         assertThat(messages.produce(compressed).getBaseOffset()).isEqualTo(1);
@@ -74,12 +74,12 @@ class AlterTopicTest extends WithOneBroker {
         admin.alterTopic(
                 of(topic).putSettings("deduplication.window.ms", "3600000").build());
 
-        long giveUp = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        boolean compared = false;
-        while (!compared && System.nanoTime() < giveUp) { // the change reaches the replica asynchronously
-            compared = messages.produce(records(topic, 0, value("again"))).getDuplicatesCount() == 1;
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        boolean deduplicated = false;
+        while (!deduplicated && System.nanoTime() < deadline) { // the change reaches the replica asynchronously
+            deduplicated = messages.produce(records(topic, 0, value("again"))).getDuplicatesCount() == 1;
         }
-        assertThat(compared).isTrue();
+        assertThat(deduplicated).isTrue();
         assertThat(messages.fetch(fetch(topic, 0, 0).build())
                         .getRecords(0)
                         .getValue()
@@ -97,10 +97,10 @@ class AlterTopicTest extends WithOneBroker {
         assertThat(messages.produce(records(topic, 2, value("new"))).getBaseOffset())
                 .isZero();
         assertThat(messages.fetch(fetch(topic, 0, 0).build()).getRecordsCount()).isEqualTo(1);
-        assertThat(described(topic).getPartitionsCount()).isEqualTo(3);
+        assertThat(describe(topic).getPartitionsCount()).isEqualTo(3);
 
         assertThat(admin.alterTopic(of(topic).setPartitions(3).build()).getTopic())
-                .isEqualTo(described(topic));
+                .isEqualTo(describe(topic));
     }
 
     @Test
@@ -124,11 +124,11 @@ class AlterTopicTest extends WithOneBroker {
                         .getPartitionsCount())
                 .isEqualTo(3);
 
-        Told refused = failure(() -> admin.createTopic(
+        GrpcError rejected = failure(() -> admin.createTopic(
                 placed.clone().setName("misplaced").addAssignment(nowhere).build()));
-        assertThat(refused.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
-        assertThat(refused.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-        assertThat(refused.data()).containsEntry("field", "assignment");
+        assertThat(rejected.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+        assertThat(rejected.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+        assertThat(rejected.data()).containsEntry("field", "assignment");
         assertThat(failure(() -> admin.alterTopic(of("placed")
                                 .setPartitions(4)
                                 .addAssignment(nowhere)
@@ -140,9 +140,9 @@ class AlterTopicTest extends WithOneBroker {
     @Test
     void invalidChangesAreRejected() {
         String topic = newTopicWith(Map.of());
-        Topic before = described(topic);
+        Topic before = describe(topic);
 
-        Told settings = failure(
+        GrpcError settings = failure(
                 () -> admin.alterTopic(of(topic).putSettings("retention", "5").build()));
         assertThat(settings.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
         assertThat(settings.data()).containsEntry("field", "settings");
@@ -161,9 +161,9 @@ class AlterTopicTest extends WithOneBroker {
         assertThat(failure(() -> admin.alterTopic(of("nobody-made-this").build()))
                         .reason())
                 .isEqualTo(ErrorReason.UNKNOWN_TOPIC);
-        Told internal =
+        GrpcError internal =
                 failure(() -> admin.alterTopic(of("__groups").setPartitions(9).build()));
         assertThat(internal.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-        assertThat(described(topic).getSettingsMap()).isEqualTo(before.getSettingsMap());
+        assertThat(describe(topic).getSettingsMap()).isEqualTo(before.getSettingsMap());
     }
 }

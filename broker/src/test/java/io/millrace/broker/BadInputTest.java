@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
-import io.millrace.broker.data.RefusedException;
+import io.millrace.broker.storage.StartupException;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatch;
@@ -33,12 +33,12 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests that each kind of invalid input gets a precise error. */
-class BadInputTest extends WithOneBroker {
+class BadInputTest extends SingleBrokerTestBase {
     @Test
     void invalidTopicSettingIsRejected() {
-        Told told = failure(() -> newTopicWith(Map.of("flush.policy", "sometimes")));
-        assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
-        assertThat(told.data()).containsEntry("field", "settings");
+        GrpcError error = failure(() -> newTopicWith(Map.of("flush.policy", "sometimes")));
+        assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+        assertThat(error.data()).containsEntry("field", "settings");
     }
 
     @Test
@@ -46,10 +46,10 @@ class BadInputTest extends WithOneBroker {
         String topic = newTopic(2);
 
         assertThat(failure(() -> messages.produce(records("no-such-topic", 0, value("x")))))
-                .isEqualTo(new Told(
+                .isEqualTo(new GrpcError(
                         Status.Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, Map.of("topic", "no-such-topic"), false));
         assertThat(failure(() -> messages.fetch(fetch(topic, 2, 0).build())))
-                .isEqualTo(new Told(
+                .isEqualTo(new GrpcError(
                         Status.Code.NOT_FOUND,
                         ErrorReason.UNKNOWN_PARTITION,
                         Map.of("topic", topic, "partition", "2", "partitions", "2"),
@@ -72,7 +72,7 @@ class BadInputTest extends WithOneBroker {
 
         for (long offset : new long[] {3, -1, Long.MAX_VALUE}) {
             assertThat(failure(() -> messages.fetch(fetch(topic, 0, offset).build())))
-                    .isEqualTo(new Told(
+                    .isEqualTo(new GrpcError(
                             Status.Code.OUT_OF_RANGE,
                             ErrorReason.OFFSET_OUT_OF_RANGE,
                             Map.of(
@@ -92,11 +92,11 @@ class BadInputTest extends WithOneBroker {
                 .setValue(ByteString.copyFrom(new byte[MIB - 100]))
                 .build();
 
-        Told told = failure(() -> messages.produce(records(topic, 0, large)));
+        GrpcError error = failure(() -> messages.produce(records(topic, 0, large)));
 
-        assertThat(told.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(told.data()).containsEntry("limit_bytes", Integer.toString(MIB));
+        assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(MIB));
         assertThat(messages.produce(records(topic, 0, largest)).getBaseOffset()).isZero();
         assertThat(messages.fetch(fetch(topic, 0, 0).build())
                         .getRecords(0)
@@ -111,9 +111,9 @@ class BadInputTest extends WithOneBroker {
         RecordBatchBuilder builder = new RecordBatchBuilder(2 * MIB);
         builder.tryAppend(0, null, Bytes.wrap(new byte[MIB]), List.of());
 
-        Told told = failure(() -> messages.produce(batches(topic, builder.build())));
+        GrpcError error = failure(() -> messages.produce(batches(topic, builder.build())));
 
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
     }
 
     @Test
@@ -123,11 +123,11 @@ class BadInputTest extends WithOneBroker {
                 .setValue(ByteString.copyFrom(new byte[32 * MIB]))
                 .build();
 
-        Told told = failure(() -> messages.produce(records(topic, 0, huge)));
+        GrpcError error = failure(() -> messages.produce(records(topic, 0, huge)));
 
-        assertThat(told.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(told.data()).containsEntry("limit_bytes", Integer.toString(2 * MIB));
+        assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(2 * MIB));
     }
 
     @Test
@@ -141,15 +141,15 @@ class BadInputTest extends WithOneBroker {
                         .produce(records(topic, 0, value("small")))
                         .getBaseOffset())
                 .isZero();
-        Told told = failure(() -> messages.withCompression("gzip").produce(records(topic, 0, zeros)));
+        GrpcError error = failure(() -> messages.withCompression("gzip").produce(records(topic, 0, zeros)));
 
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
     }
 
     @Test
     void emptyRequestIsRejected() {
         String topic = newTopic(1);
-        Told empty = new Told(Status.Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, Map.of(), false);
+        GrpcError empty = new GrpcError(Status.Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, Map.of(), false);
 
         assertThat(failure(() -> messages.produce(records(topic, 0)))).isEqualTo(empty);
         assertThat(failure(() -> messages.produce(batches(topic, Bytes.EMPTY)))).isEqualTo(empty);
@@ -167,8 +167,8 @@ class BadInputTest extends WithOneBroker {
         flipped[flipped.length - 1] ^= 1;
         byte[] cut = batch("a", "b").slice(0, 70).toByteArray();
 
-        Told crc = failure(() -> messages.produce(batches(topic, Bytes.wrap(flipped))));
-        Told truncated = failure(() -> messages.produce(batches(topic, Bytes.wrap(cut))));
+        GrpcError crc = failure(() -> messages.produce(batches(topic, Bytes.wrap(flipped))));
+        GrpcError truncated = failure(() -> messages.produce(batches(topic, Bytes.wrap(cut))));
 
         assertThat(crc.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
         assertThat(crc.reason()).isEqualTo(ErrorReason.CORRUPT_BATCH);
@@ -200,16 +200,16 @@ class BadInputTest extends WithOneBroker {
     })
     void inconsistentBatchHeaderIsRejectedWithCause(int field, int size, long value, String problem) {
         String topic = newTopic(1);
-        byte[] lying = batch("a", "b").toByteArray();
+        byte[] corrupt = batch("a", "b").toByteArray();
         for (int i = 0; i < size; i++) {
-            lying[field + i] = (byte) (value >> ((size - 1 - i) * 8));
+            corrupt[field + i] = (byte) (value >> ((size - 1 - i) * 8));
         }
 
-        Told told = failure(() -> messages.produce(batches(topic, withChecksum(lying))));
+        GrpcError error = failure(() -> messages.produce(batches(topic, withChecksum(corrupt))));
 
-        assertThat(told.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-        assertThat(told.reason()).isEqualTo(ErrorReason.CORRUPT_BATCH);
-        assertThat(told.data().get("problem")).contains(problem);
+        assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+        assertThat(error.reason()).isEqualTo(ErrorReason.CORRUPT_BATCH);
+        assertThat(error.data().get("problem")).contains(problem);
         assertThat(messages.produce(batches(topic, batch("good"))).getBaseOffset())
                 .isZero();
     }
@@ -219,13 +219,13 @@ class BadInputTest extends WithOneBroker {
     @ValueSource(ints = {20, 21})
     void wrongUncompressedSizeIsRejected(int position) {
         String topic = newTopic(1);
-        byte[] lying = batch(Compression.SNAPPY, "x".repeat(1_000)).toByteArray();
-        lying[RecordBatch.HEADER_SIZE + position] ^= 0x11;
+        byte[] corrupt = batch(Compression.SNAPPY, "x".repeat(1_000)).toByteArray();
+        corrupt[RecordBatch.HEADER_SIZE + position] ^= 0x11;
 
-        Told told = failure(() -> messages.produce(batches(topic, withChecksum(lying))));
+        GrpcError error = failure(() -> messages.produce(batches(topic, withChecksum(corrupt))));
 
-        assertThat(told.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-        assertThat(told.data().get("problem")).contains("BAD_COMPRESSION", "SNAPPY");
+        assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+        assertThat(error.data().get("problem")).contains("BAD_COMPRESSION", "SNAPPY");
     }
 
     private static Bytes withChecksum(byte[] batch) {
@@ -241,11 +241,11 @@ class BadInputTest extends WithOneBroker {
         String topic = newTopic(1);
         Bytes bomb = batch(compression, "0".repeat(MIB / 2).repeat(33));
 
-        Told told = failure(() -> messages.produce(batches(topic, bomb)));
+        GrpcError error = failure(() -> messages.produce(batches(topic, bomb)));
 
-        assertThat(told.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(told.data()).containsEntry("limit_bytes", Integer.toString(16 * MIB));
+        assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(16 * MIB));
     }
 
     @Test
@@ -254,10 +254,10 @@ class BadInputTest extends WithOneBroker {
         Bytes one = batch(Compression.ZSTD, "0".repeat(MIB / 2));
         Bytes[] many = Collections.nCopies(33, one).toArray(Bytes[]::new);
 
-        Told told = failure(() -> messages.produce(batches(topic, many)));
+        GrpcError error = failure(() -> messages.produce(batches(topic, many)));
 
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(told.data()).containsEntry("limit_bytes", Integer.toString(16 * MIB));
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(16 * MIB));
         assertThat(messages.produce(batches(topic, one, one)).getRecordCount()).isEqualTo(2);
     }
 
@@ -265,10 +265,10 @@ class BadInputTest extends WithOneBroker {
     void oversizedRecordInsideCompressedBatchIsRejected() {
         String topic = newTopic(1);
 
-        Told told = failure(() -> messages.produce(batches(topic, batch(Compression.ZSTD, "0".repeat(MIB)))));
+        GrpcError error = failure(() -> messages.produce(batches(topic, batch(Compression.ZSTD, "0".repeat(MIB)))));
 
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(told.data()).containsEntry("limit_bytes", Integer.toString(MIB));
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(MIB));
     }
 
     @Test
@@ -277,22 +277,22 @@ class BadInputTest extends WithOneBroker {
         byte[] damaged = batch(Compression.GZIP, "x".repeat(1_000)).toByteArray();
         damaged[RecordBatch.HEADER_SIZE] ^= 1;
 
-        Told told = failure(() -> messages.produce(batches(topic, withChecksum(damaged))));
+        GrpcError error = failure(() -> messages.produce(batches(topic, withChecksum(damaged))));
 
-        assertThat(told.reason()).isEqualTo(ErrorReason.CORRUPT_BATCH);
-        assertThat(told.data().get("problem")).contains("BAD_COMPRESSION", "GZIP");
+        assertThat(error.reason()).isEqualTo(ErrorReason.CORRUPT_BATCH);
+        assertThat(error.data().get("problem")).contains("BAD_COMPRESSION", "GZIP");
     }
 
     /** Otherwise retention would treat the records as expired. */
     @Test
     void recordsWithoutTimestampGetBrokerTime() {
         String topic = newTopic(1);
-        RecordBatchBuilder timeless = new RecordBatchBuilder(MIB);
-        assertThat(timeless.tryAppend(RecordBatch.NO_TIMESTAMP, null, Bytes.utf8("x"), List.of()))
+        RecordBatchBuilder withoutTimestamp = new RecordBatchBuilder(MIB);
+        assertThat(withoutTimestamp.tryAppend(RecordBatch.NO_TIMESTAMP, null, Bytes.utf8("x"), List.of()))
                 .isTrue();
         long before = System.currentTimeMillis();
 
-        var unused = messages.produce(batches(topic, timeless.build(Compression.LZ4)));
+        var unused = messages.produce(batches(topic, withoutTimestamp.build(Compression.LZ4)));
 
         assertThat(messages.fetch(fetch(topic, 0, 0).build()).getRecords(0).getTimestampMillis())
                 .isBetween(before, System.currentTimeMillis());
@@ -309,9 +309,9 @@ class BadInputTest extends WithOneBroker {
         String topic = newTopic(1);
 
         for (ProduceRequest request : List.of(records(topic, 0, plain), batches(topic, encoded))) {
-            Told told = failure(() -> messages.produce(request));
-            assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
-            assertThat(told.data()).containsEntry("field", "records.timestamp_millis");
+            GrpcError error = failure(() -> messages.produce(request));
+            assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+            assertThat(error.data()).containsEntry("field", "records.timestamp_millis");
         }
         Record soon = Record.newBuilder()
                 .setTimestampMillis(System.currentTimeMillis() + 3_000_000)
@@ -324,10 +324,10 @@ class BadInputTest extends WithOneBroker {
 
     @Test
     void hugeTopicNameIsTruncatedInError() {
-        Told told = failure(() -> messages.produce(records("x".repeat(MIB), 0, value("x"))));
+        GrpcError error = failure(() -> messages.produce(records("x".repeat(MIB), 0, value("x"))));
 
-        assertThat(told.reason()).isEqualTo(ErrorReason.UNKNOWN_TOPIC);
-        assertThat(told.data().get("topic")).hasSizeLessThan(300);
+        assertThat(error.reason()).isEqualTo(ErrorReason.UNKNOWN_TOPIC);
+        assertThat(error.data().get("topic")).hasSizeLessThan(300);
     }
 
     @Test
@@ -357,26 +357,26 @@ class BadInputTest extends WithOneBroker {
         String existing = newTopic(1);
 
         for (String name : List.of("a/b", "x".repeat(300), "", "..", "__mine")) {
-            Told told = failure(() -> create(name, 1, 1));
-            assertThat(told.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-            assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_TOPIC_NAME);
-            assertThat(told.data()).containsEntry("topic", name);
+            GrpcError error = failure(() -> create(name, 1, 1));
+            assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+            assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_TOPIC_NAME);
+            assertThat(error.data()).containsEntry("topic", name);
         }
         for (int partitions : new int[] {0, -1, 1_000_000}) {
-            Told told = failure(() -> create("t", partitions, 1));
-            assertThat(told.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-            assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_PARTITIONS);
-            assertThat(told.data()).containsEntry("partitions", Integer.toString(partitions));
+            GrpcError error = failure(() -> create("t", partitions, 1));
+            assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+            assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_PARTITIONS);
+            assertThat(error.data()).containsEntry("partitions", Integer.toString(partitions));
         }
         assertThat(failure(() -> create("t", 1, 2)))
-                .isEqualTo(new Told(
+                .isEqualTo(new GrpcError(
                         Status.Code.FAILED_PRECONDITION,
                         ErrorReason.INVALID_REPLICATION_FACTOR,
                         Map.of("replication_factor", "2", "brokers", "1"),
                         false));
         assertThat(failure(() -> create("t", 1, -1)).code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
         assertThat(failure(() -> create(existing, 1, 1)))
-                .isEqualTo(new Told(
+                .isEqualTo(new GrpcError(
                         Status.Code.ALREADY_EXISTS,
                         ErrorReason.TOPIC_ALREADY_EXISTS,
                         Map.of("topic", existing),
@@ -397,7 +397,7 @@ class BadInputTest extends WithOneBroker {
                 StatusRuntimeException.class,
                 () -> rawCall("millrace.v1.MessageService/Produce", new byte[] {(byte) 0xff, 1, 2}));
 
-        assertThat(told(thrown).reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+        assertThat(errorOf(thrown).reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
     }
 
     /** Otherwise the response races with the end of the request, and the client may see CANCELLED. */
@@ -406,13 +406,13 @@ class BadInputTest extends WithOneBroker {
         StatusRuntimeException thrown =
                 rawCallLeftOpen("millrace.v1.MessageService/ProduceStream", new byte[] {(byte) 0xff, 1, 2});
 
-        assertThat(told(thrown).reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+        assertThat(errorOf(thrown).reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
     }
 
     @Test
     void secondBrokerOnSameDirectoryIsRefused() throws Exception {
         assertThatThrownBy(() -> Broker.start(TestBroker.settings(directory, Map.of())))
-                .isInstanceOf(RefusedException.class)
+                .isInstanceOf(StartupException.class)
                 .hasMessageContaining("in use by another broker");
     }
 
@@ -421,7 +421,7 @@ class BadInputTest extends WithOneBroker {
         try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             String port = Integer.toString(taken.getLocalPort());
             assertThatThrownBy(() -> Broker.start(TestBroker.settings(other, Map.of("millrace.client.port", port))))
-                    .isInstanceOf(RefusedException.class)
+                    .isInstanceOf(StartupException.class)
                     .hasMessageContaining("millrace.client.port")
                     .hasMessageContaining(port);
         }

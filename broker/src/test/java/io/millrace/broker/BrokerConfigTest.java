@@ -12,17 +12,17 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 /** Tests for dynamic broker settings. */
-class BrokerConfigTest extends WithOneBroker {
+class BrokerConfigTest extends SingleBrokerTestBase {
     private static AlterBrokerConfigRequest.Builder config() {
         return AlterBrokerConfigRequest.newBuilder();
     }
 
-    private static DescribeBrokerConfigResponse described() {
+    private static DescribeBrokerConfigResponse describe() {
         return admin.describeBrokerConfig(DescribeBrokerConfigRequest.getDefaultInstance());
     }
 
     private static BrokerSetting setting(String key) {
-        return described().getSettingsList().stream()
+        return describe().getSettingsList().stream()
                 .filter(setting -> setting.getKey().equals(key))
                 .findFirst()
                 .orElseThrow();
@@ -41,17 +41,17 @@ class BrokerConfigTest extends WithOneBroker {
                         .setLocation("all brokers")
                         .setLive(true)
                         .build());
-        Told told = failure(() -> messages.produce(records(topic, 0, value("x".repeat(3_000)))));
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(told.data()).containsEntry("limit_bytes", "2048");
+        GrpcError error = failure(() -> messages.produce(records(topic, 0, value("x".repeat(3_000)))));
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.data()).containsEntry("limit_bytes", "2048");
 
-        int self = described().getBrokerId();
+        int self = describe().getBrokerId();
         admin.alterBrokerConfig(config().setBrokerId(self)
                 .putSettings("max-message-size", "4 KiB")
                 .build());
         messages.produce(records(topic, 0, value("x".repeat(3_000))));
-        assertThat(described().getOverridesList())
-                .extracting(given -> given.getSettingsMap().toString())
+        assertThat(describe().getOverridesList())
+                .extracting(overrides -> overrides.getSettingsMap().toString())
                 .containsExactly("{max-message-size=2 KiB}", "{max-message-size=4 KiB}");
 
         admin.alterBrokerConfig(
@@ -63,7 +63,7 @@ class BrokerConfigTest extends WithOneBroker {
                 .as("the setting was already unset")
                 .isFalse();
         messages.produce(records(topic, 0, value("x".repeat(5_000))));
-        assertThat(described().getOverridesList()).isEmpty();
+        assertThat(describe().getOverridesList()).isEmpty();
         assertThat(setting(key).getOrigin()).isEqualTo(BrokerSetting.Origin.DEFAULT);
         assertThat(setting("millrace.client.port").getLive()).isFalse();
     }
@@ -78,32 +78,32 @@ class BrokerConfigTest extends WithOneBroker {
     }
 
     private static void awaitCapacity(int percent) throws Exception {
-        long giveUp = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         String page;
         do {
             page = broker.http("/api/v1/brokers").body();
-            assertThat(System.nanoTime()).as(page).isLessThan(giveUp);
+            assertThat(System.nanoTime()).as(page).isLessThan(deadline);
         } while (!page.contains("\"capacityPercent\" : " + percent));
     }
 
     @Test
     void invalidSettingChangesAreRejected() {
-        assertThat(refusal(config().putSettings("client.port", "9"))).contains("client.port cannot be changed at runtime");
-        assertThat(refusal(config().putSettings("clinet.port", "9"))).contains("unknown broker setting clinet.port");
-        assertThat(refusal(config().addResetSettings("clinet.port"))).contains("unknown broker setting clinet.port");
-        assertThat(refusal(config().putSettings("reassignment.max-per-broker", "many"))).contains("reassignment.max-per-broker");
+        assertThat(rejectionMessage(config().putSettings("client.port", "9"))).contains("client.port cannot be changed at runtime");
+        assertThat(rejectionMessage(config().putSettings("clinet.port", "9"))).contains("unknown broker setting clinet.port");
+        assertThat(rejectionMessage(config().addResetSettings("clinet.port"))).contains("unknown broker setting clinet.port");
+        assertThat(rejectionMessage(config().putSettings("reassignment.max-per-broker", "many"))).contains("reassignment.max-per-broker");
         assertThat(failure(() -> admin.alterBrokerConfig(config().setBrokerId(99)
                                 .putSettings("reassignment.max-per-broker", "2")
                                 .build()))
                         .reason())
                 .isEqualTo(ErrorReason.UNKNOWN_BROKER);
-        assertThat(described().getOverridesList()).isEmpty();
+        assertThat(describe().getOverridesList()).isEmpty();
     }
 
-    private static String refusal(AlterBrokerConfigRequest.Builder request) {
+    private static String rejectionMessage(AlterBrokerConfigRequest.Builder request) {
         var thrown = org.assertj.core.api.Assertions.catchThrowableOfType(
                 io.grpc.StatusRuntimeException.class, () -> admin.alterBrokerConfig(request.build()));
-        assertThat(told(thrown).reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+        assertThat(errorOf(thrown).reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
         return String.valueOf(thrown.getStatus().getDescription());
     }
 }

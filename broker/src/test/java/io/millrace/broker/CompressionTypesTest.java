@@ -21,7 +21,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests for topics that require or forbid compression. */
-class CompressionTypesTest extends WithOneBroker {
+class CompressionTypesTest extends SingleBrokerTestBase {
     private static final String REPETITIVE = "x".repeat(1_000);
 
     @ParameterizedTest
@@ -34,10 +34,10 @@ class CompressionTypesTest extends WithOneBroker {
             assertThat(messages.produce(request).getRecordCount()).isEqualTo(1);
             assertThat(compressionsIn(topic)).containsExactly(compression);
         } else {
-            Told told = failure(() -> messages.produce(request));
-            assertThat(told.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
-            assertThat(told.reason()).isEqualTo(ErrorReason.COMPRESSION_NOT_ALLOWED);
-            assertThat(told.data())
+            GrpcError error = failure(() -> messages.produce(request));
+            assertThat(error.code()).isEqualTo(Status.Code.INVALID_ARGUMENT);
+            assertThat(error.reason()).isEqualTo(ErrorReason.COMPRESSION_NOT_ALLOWED);
+            assertThat(error.data())
                     .containsEntry("compression", compression.name().toLowerCase(Locale.ROOT))
                     .containsEntry("allowed", "lz4,zstd");
             assertThat(compressionsIn(topic)).isEmpty();

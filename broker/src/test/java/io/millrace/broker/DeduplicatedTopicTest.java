@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests for the responses to records that duplicate existing ones. */
-class DeduplicatedTopicTest extends WithOneBroker {
+class DeduplicatedTopicTest extends SingleBrokerTestBase {
     private static String newTopic() {
         return newTopicWith(Map.of("deduplication.window.ms", "3600000"));
     }
@@ -37,7 +37,7 @@ class DeduplicatedTopicTest extends WithOneBroker {
                 .toList();
     }
 
-    private static Bytes numbered(Compression compression, int sequence, String... values) {
+    private static Bytes idempotentBatch(Compression compression, int sequence, String... values) {
         RecordBatchBuilder builder = new RecordBatchBuilder(MIB);
         for (String value : values) {
             assertThat(builder.tryAppend(42, null, Bytes.utf8(value), List.of()))
@@ -124,20 +124,20 @@ class DeduplicatedTopicTest extends WithOneBroker {
         String topic = newTopic();
         String large = "x".repeat(10_000);
         messages.produce(records(topic, 0, value("a"), value(large)));
-        ProduceRequest request = batches(topic, numbered(compression, 0, "b", large, "c"));
+        ProduceRequest request = batches(topic, idempotentBatch(compression, 0, "b", large, "c"));
         ProduceResponse first = messages.produce(request);
         assertThat(first.getBaseOffset()).isEqualTo(2);
         assertThat(first.getDuplicatesList()).containsExactly(duplicate(1, 1));
 
         assertThat(messages.produce(request))
                 .isEqualTo(first.toBuilder().setDuplicate(true).build());
-        ProduceRequest nothingNew = batches(topic, numbered(compression, 3, "c", "a"));
+        ProduceRequest nothingNew = batches(topic, idempotentBatch(compression, 3, "c", "a"));
         ProduceResponse second = messages.produce(nothingNew);
         assertThat(second.getBaseOffset()).isEqualTo(-1);
         assertThat(second.getDuplicatesList()).containsExactly(duplicate(0, 3), duplicate(1, 0));
         assertThat(messages.produce(nothingNew))
                 .isEqualTo(second.toBuilder().setDuplicate(true).build());
-        assertThat(messages.produce(batches(topic, numbered(compression, 5, "d")))
+        assertThat(messages.produce(batches(topic, idempotentBatch(compression, 5, "d")))
                         .getBaseOffset())
                 .isEqualTo(4);
         assertThat(valuesIn(topic)).containsExactly("a", large, "b", "c", "d");
@@ -150,10 +150,10 @@ class DeduplicatedTopicTest extends WithOneBroker {
                 IntStream.range(0, 5).mapToObj(i -> i + "x".repeat(MIB / 2)).toArray(String[]::new);
         Bytes compressed = batch(Compression.ZSTD, values);
 
-        Told told = failure(() -> messages.produce(batches(newTopic(), compressed)));
+        GrpcError error = failure(() -> messages.produce(batches(newTopic(), compressed)));
 
-        assertThat(told.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-        assertThat(told.data()).containsEntry("limit_bytes", Integer.toString(2 * MIB));
+        assertThat(error.reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(error.data()).containsEntry("limit_bytes", Integer.toString(2 * MIB));
         assertThat(messages.produce(batches(newTopic(1), compressed)).getRecordCount())
                 .isEqualTo(5);
     }

@@ -1,6 +1,6 @@
 package io.millrace.broker;
 
-import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
+import static io.millrace.protocol.Idempotence.RETAINED_BATCHES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
@@ -17,8 +17,8 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** Tests for the sequence number checks of idempotent producers. */
-class IdempotentBatchesTest extends WithOneBroker {
-    private static Bytes numbered(long producerId, int epoch, int baseSequence, int records) {
+class IdempotentBatchesTest extends SingleBrokerTestBase {
+    private static Bytes idempotentBatch(long producerId, int epoch, int baseSequence, int records) {
         RecordBatchBuilder builder = new RecordBatchBuilder(MIB).producer(producerId, (short) epoch, baseSequence);
         for (int i = 0; i < records; i++) {
             builder.tryAppend(1_000, null, Bytes.utf8("r" + (baseSequence + i)), List.of());
@@ -44,15 +44,15 @@ class IdempotentBatchesTest extends WithOneBroker {
     void retriedBatchReturnsOriginalOffsetsAndIsNotWritten() {
         String topic = newTopic(1);
         long producer = newProducer();
-        ProduceResponse first = messages.produce(batches(topic, numbered(producer, 0, 0, 3)));
-        ProduceResponse second = messages.produce(batches(topic, numbered(producer, 0, 3, 2)));
-        ProduceResponse again = messages.produce(batches(topic, numbered(producer, 0, 0, 3)));
+        ProduceResponse first = messages.produce(batches(topic, idempotentBatch(producer, 0, 0, 3)));
+        ProduceResponse second = messages.produce(batches(topic, idempotentBatch(producer, 0, 3, 2)));
+        ProduceResponse retried = messages.produce(batches(topic, idempotentBatch(producer, 0, 0, 3)));
 
-        assertThat(List.of(first.getBaseOffset(), second.getBaseOffset(), again.getBaseOffset()))
+        assertThat(List.of(first.getBaseOffset(), second.getBaseOffset(), retried.getBaseOffset()))
                 .containsExactly(0L, 3L, 0L);
-        assertThat(List.of(first.getDuplicate(), second.getDuplicate(), again.getDuplicate()))
+        assertThat(List.of(first.getDuplicate(), second.getDuplicate(), retried.getDuplicate()))
                 .containsExactly(false, false, true);
-        assertThat(again.getRecordCount()).isEqualTo(3);
+        assertThat(retried.getRecordCount()).isEqualTo(3);
         assertThat(messages.produce(records(topic, 0, value("x"))).getBaseOffset())
                 .isEqualTo(5);
     }
@@ -62,8 +62,8 @@ class IdempotentBatchesTest extends WithOneBroker {
         String topic = newTopic(1);
         long producer = newProducer();
 
-        assertThat(failure(() -> messages.produce(batches(topic, numbered(producer, 0, 5, 1)))))
-                .isEqualTo(new Told(
+        assertThat(failure(() -> messages.produce(batches(topic, idempotentBatch(producer, 0, 5, 1)))))
+                .isEqualTo(new GrpcError(
                         Status.Code.FAILED_PRECONDITION,
                         ErrorReason.UNKNOWN_PRODUCER,
                         Map.of("topic", topic, "partition", "0", "producer_id", Long.toString(producer)),
@@ -74,10 +74,10 @@ class IdempotentBatchesTest extends WithOneBroker {
     void sequenceGapIsRejectedWithExpectedSequence() {
         String topic = newTopic(1);
         long producer = newProducer();
-        messages.produce(batches(topic, numbered(producer, 0, 0, 3)));
+        messages.produce(batches(topic, idempotentBatch(producer, 0, 0, 3)));
 
-        assertThat(failure(() -> messages.produce(batches(topic, numbered(producer, 0, 4, 1)))))
-                .isEqualTo(new Told(
+        assertThat(failure(() -> messages.produce(batches(topic, idempotentBatch(producer, 0, 4, 1)))))
+                .isEqualTo(new GrpcError(
                         Status.Code.FAILED_PRECONDITION,
                         ErrorReason.OUT_OF_ORDER_SEQUENCE,
                         Map.of(
@@ -87,7 +87,7 @@ class IdempotentBatchesTest extends WithOneBroker {
                                 "sequence", "4",
                                 "expected_sequence", "3"),
                         false));
-        assertThat(messages.produce(batches(topic, numbered(producer, 0, 3, 1))).getBaseOffset())
+        assertThat(messages.produce(batches(topic, idempotentBatch(producer, 0, 3, 1))).getBaseOffset())
                 .isEqualTo(3);
     }
 
@@ -95,11 +95,11 @@ class IdempotentBatchesTest extends WithOneBroker {
     void staleEpochIsRejectedWithCurrentEpoch() {
         String topic = newTopic(1);
         long producer = newProducer();
-        messages.produce(batches(topic, numbered(producer, 0, 0, 3)));
-        messages.produce(batches(topic, numbered(producer, 2, 0, 1)));
+        messages.produce(batches(topic, idempotentBatch(producer, 0, 0, 3)));
+        messages.produce(batches(topic, idempotentBatch(producer, 2, 0, 1)));
 
-        assertThat(failure(() -> messages.produce(batches(topic, numbered(producer, 0, 3, 1)))))
-                .isEqualTo(new Told(
+        assertThat(failure(() -> messages.produce(batches(topic, idempotentBatch(producer, 0, 3, 1)))))
+                .isEqualTo(new GrpcError(
                         Status.Code.FAILED_PRECONDITION,
                         ErrorReason.PRODUCER_FENCED,
                         Map.of(
@@ -115,12 +115,12 @@ class IdempotentBatchesTest extends WithOneBroker {
     void retryOfForgottenBatchIsRejectedAsTooOld() {
         String topic = newTopic(1);
         long producer = newProducer();
-        for (int i = 0; i <= REMEMBERED_BATCHES; i++) {
-            messages.produce(batches(topic, numbered(producer, 0, i, 1)));
+        for (int i = 0; i <= RETAINED_BATCHES; i++) {
+            messages.produce(batches(topic, idempotentBatch(producer, 0, i, 1)));
         }
 
-        assertThat(failure(() -> messages.produce(batches(topic, numbered(producer, 0, 0, 1)))))
-                .isEqualTo(new Told(
+        assertThat(failure(() -> messages.produce(batches(topic, idempotentBatch(producer, 0, 0, 1)))))
+                .isEqualTo(new GrpcError(
                         Status.Code.ALREADY_EXISTS,
                         ErrorReason.DUPLICATE_TOO_OLD,
                         Map.of(
@@ -139,13 +139,13 @@ class IdempotentBatchesTest extends WithOneBroker {
     void idempotentBatchMustBeOnlyBatchInRequest() {
         String topic = newTopic(1);
         long producer = newProducer();
-        Bytes numbered = numbered(producer, 0, 0, 1);
+        Bytes numbered = idempotentBatch(producer, 0, 0, 1);
         Bytes plain = batch("x");
 
         for (Bytes two : List.of(concat(numbered, plain), concat(plain, numbered), concat(numbered, numbered))) {
-            Told told = failure(() -> messages.produce(batches(topic, two)));
-            assertThat(told.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
-            assertThat(told.data()).containsEntry("field", "record_batches");
+            GrpcError error = failure(() -> messages.produce(batches(topic, two)));
+            assertThat(error.reason()).isEqualTo(ErrorReason.INVALID_REQUEST);
+            assertThat(error.data()).containsEntry("field", "record_batches");
         }
         assertThat(messages.produce(batches(topic, concat(plain, plain))).getRecordCount())
                 .isEqualTo(2);

@@ -6,7 +6,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.millrace.broker.management.WhatThereIs;
+import io.millrace.broker.listener.http.RegisteredEndpoints;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.GroupServiceGrpc;
 import io.millrace.protocol.v1.PartitionCommit;
@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
 /** Tests the whole HTTP API against the openapi.yaml that the broker serves. */
-class ManagementTest extends WithOneBroker {
+class ManagementTest extends SingleBrokerTestBase {
     private static final ObjectMapper JSON = new ObjectMapper();
     /** A client that requests an upgrade to HTTP/2 in its first request. */
     private static final HttpClient CLIENT = HttpClient.newHttpClient();
@@ -40,10 +40,10 @@ class ManagementTest extends WithOneBroker {
         topic = newTopic(1);
         messages.produce(records(topic, 0, value("x"), value("y")));
         commit("readers", topic, 1);
-        awaitWell(); // the new groups topic is still electing leaders
+        awaitHealthy(); // the new groups topic is still electing leaders
     }
 
-    private static JsonNode awaitWell() throws Exception {
+    private static JsonNode awaitHealthy() throws Exception {
         JsonNode health = json(broker.http("/api/v1/health"));
         while (!health.path("status").asText().equals("OK")) {
             health = json(broker.http("/api/v1/health"));
@@ -70,22 +70,22 @@ class ManagementTest extends WithOneBroker {
     }
 
     /** Posts an action, and validates the request and the response against the specification. */
-    private static HttpResponse<String> act(String action, String body) throws Exception {
+    private static HttpResponse<String> postAction(String action, String body) throws Exception {
         String path = "/api/v1/actions/" + action;
         openApi.checkRequest("POST " + path, body);
-        HttpResponse<String> answer = post(path, body, "Content-Type", "application/json");
-        openApi.check("POST " + path, answer);
-        return answer;
+        HttpResponse<String> response = post(path, body, "Content-Type", "application/json");
+        openApi.check("POST " + path, response);
+        return response;
     }
 
-    private static JsonNode json(HttpResponse<String> answer) throws Exception {
-        return JSON.readTree(answer.body());
+    private static JsonNode json(HttpResponse<String> response) throws Exception {
+        return JSON.readTree(response.body());
     }
 
     @Test
     void specificationListsExactlyTheExistingEndpoints() {
         assertThat(openApi.operations())
-                .isEqualTo(new TreeSet<>(WhatThereIs.in(broker.broker().system())));
+                .isEqualTo(new TreeSet<>(RegisteredEndpoints.of(broker.broker().system())));
     }
 
     @Test
@@ -105,9 +105,9 @@ class ManagementTest extends WithOneBroker {
             for (Map.Entry<String, String> example : examples.entrySet()) {
                 path = path.replace(example.getKey(), example.getValue());
             }
-            HttpResponse<String> answer = broker.http(path);
-            openApi.check(page, answer);
-            assertThat(answer.statusCode()).as(page).isEqualTo(200);
+            HttpResponse<String> response = broker.http(path);
+            openApi.check(page, response);
+            assertThat(response.statusCode()).as(page).isEqualTo(200);
         }
     }
 
@@ -119,11 +119,11 @@ class ManagementTest extends WithOneBroker {
         "GET /api/v1/groups/{group}, /api/v1/groups/nope, 404, UNKNOWN_GROUP",
     })
     void failedGetReturnsErrorReason(String operation, String path, int status, String reason) throws Exception {
-        HttpResponse<String> answer = broker.http(path);
+        HttpResponse<String> response = broker.http(path);
 
-        openApi.check(operation, answer);
-        assertThat(answer.statusCode()).isEqualTo(status);
-        assertThat(json(answer).path("reason").asText()).isEqualTo(reason);
+        openApi.check(operation, response);
+        assertThat(response.statusCode()).isEqualTo(status);
+        assertThat(json(response).path("reason").asText()).isEqualTo(reason);
     }
 
     @Test
@@ -141,7 +141,7 @@ class ManagementTest extends WithOneBroker {
     @Test
     @Timeout(60)
     void healthyBrokerReportsNoProblems() throws Exception {
-        JsonNode health = awaitWell();
+        JsonNode health = awaitHealthy();
 
         assertThat(health.path("problems")).isEmpty();
         assertThat(health.path("statistics").path("leaders").asInt()).isPositive();
@@ -149,48 +149,48 @@ class ManagementTest extends WithOneBroker {
 
     @Test
     void topicActionsAreValidatedLikeGrpc() throws Exception {
-        HttpResponse<String> created = act(
+        HttpResponse<String> created = postAction(
                 "create-topic",
                 "{\"name\": \"by-http\", \"partitions\": 2, \"settings\": {\"retention.ms\": \"60000\"}}");
         assertThat(created.statusCode()).as(created.body()).isEqualTo(200);
         assertThat(topicNamed("by-http").getPartitionsCount()).isEqualTo(2);
         assertThat(topicNamed("by-http").getSettingsMap()).containsEntry("retention.ms", "60000");
 
-        HttpResponse<String> again = act("create-topic", "{\"name\": \"by-http\", \"partitions\": 2}");
-        assertThat(again.statusCode()).isEqualTo(409);
-        assertThat(json(again).path("reason").asText()).isEqualTo("TOPIC_ALREADY_EXISTS");
+        HttpResponse<String> duplicate = postAction("create-topic", "{\"name\": \"by-http\", \"partitions\": 2}");
+        assertThat(duplicate.statusCode()).isEqualTo(409);
+        assertThat(json(duplicate).path("reason").asText()).isEqualTo("TOPIC_ALREADY_EXISTS");
         HttpResponse<String> tooMany =
-                act("create-topic", "{\"name\": \"x\", \"partitions\": 1, \"replicationFactor\": 2}");
+                postAction("create-topic", "{\"name\": \"x\", \"partitions\": 1, \"replicationFactor\": 2}");
         assertThat(tooMany.statusCode()).isEqualTo(409);
         assertThat(json(tooMany).path("data").path("brokers").asText()).isEqualTo("1");
         String misplaced = "{\"name\": \"x\", \"assignment\": [{\"brokers\": [1]}, {\"brokers\": [9]}]}";
-        assertThat(json(act("create-topic", misplaced))
+        assertThat(json(postAction("create-topic", misplaced))
                         .path("data")
                         .path("field")
                         .asText())
                 .isEqualTo("assignment");
-        assertThat(act("create-topic", "{\"name\": \"no spaces\", \"partitions\": 1}")
+        assertThat(postAction("create-topic", "{\"name\": \"no spaces\", \"partitions\": 1}")
                         .statusCode())
                 .isEqualTo(400);
 
         HttpResponse<String> altered =
-                act("alter-topic", "{\"name\": \"by-http\", \"resetSettings\": [\"retention.ms\"], \"partitions\": 3}");
+                postAction("alter-topic", "{\"name\": \"by-http\", \"resetSettings\": [\"retention.ms\"], \"partitions\": 3}");
         assertThat(altered.statusCode()).as(altered.body()).isEqualTo(200);
         assertThat(topicNamed("by-http").getPartitionsCount()).isEqualTo(3);
         assertThat(topicNamed("by-http").getSettingsMap()).doesNotContainKey("retention.ms");
-        assertThat(act("alter-topic", "{\"name\": \"by-http\", \"partitions\": 1}")
+        assertThat(postAction("alter-topic", "{\"name\": \"by-http\", \"partitions\": 1}")
                         .statusCode())
                 .isEqualTo(400);
-        assertThat(act("delete-topic", "{\"name\": \"by-http\"}").statusCode()).isEqualTo(200);
-        assertThat(act("delete-topic", "{\"name\": \"by-http\"}").statusCode()).isEqualTo(404);
-        assertThat(act("delete-topic", "{\"name\": \"__groups\"}").statusCode()).isEqualTo(400);
+        assertThat(postAction("delete-topic", "{\"name\": \"by-http\"}").statusCode()).isEqualTo(200);
+        assertThat(postAction("delete-topic", "{\"name\": \"by-http\"}").statusCode()).isEqualTo(404);
+        assertThat(postAction("delete-topic", "{\"name\": \"__groups\"}").statusCode()).isEqualTo(400);
     }
 
     @Test
     void leaderActionsAreValidatedLikeGrpc() throws Exception {
-        HttpResponse<String> plan = act("rebalance-leaders", "{\"dryRun\": true}");
+        HttpResponse<String> plan = postAction("rebalance-leaders", "{\"dryRun\": true}");
         HttpResponse<String> nowhere =
-                act("transfer-leader", "{\"topic\": \"" + topic + "\", \"partition\": 0, \"brokerId\": 9}");
+                postAction("transfer-leader", "{\"topic\": \"" + topic + "\", \"partition\": 0, \"brokerId\": 9}");
 
         assertThat(plan.statusCode()).as(plan.body()).isIn(200, 503); // 503 if the controller has no load reports yet
         assertThat(nowhere.statusCode()).as(nowhere.body()).isBetween(400, 409);
@@ -202,17 +202,17 @@ class ManagementTest extends WithOneBroker {
         String partition = "{\"topic\": \"" + topic + "\", \"partition\": 0";
 
         HttpResponse<String> there =
-                act("reassign-partitions", "{\"partitions\": [" + partition + ", \"brokers\": [" + self + "]}]}");
+                postAction("reassign-partitions", "{\"partitions\": [" + partition + ", \"brokers\": [" + self + "]}]}");
         assertThat(there.statusCode()).as(there.body()).isEqualTo(200);
         assertThat(json(there).path("replicasAfter").path("" + self).asInt()).isPositive();
         assertThat(json(there).at("/brokers/0/after/replicas").asInt()).isPositive();
-        HttpResponse<String> notMoving = act("reassign-partitions", "{\"partitions\": [" + partition + "}]}");
+        HttpResponse<String> notMoving = postAction("reassign-partitions", "{\"partitions\": [" + partition + "}]}");
         assertThat(json(notMoving).path("data").path("problem").asText()).contains("not being moved");
-        assertThat(act("reassign-partitions", "{\"partitions\": [" + partition + ", \"brokers\": [99]}]}")
+        assertThat(postAction("reassign-partitions", "{\"partitions\": [" + partition + ", \"brokers\": [99]}]}")
                         .statusCode())
                 .isEqualTo(404);
 
-        HttpResponse<String> even = act("rebalance-replicas", "{\"dryRun\": true}");
+        HttpResponse<String> even = postAction("rebalance-replicas", "{\"dryRun\": true}");
         assertThat(even.statusCode()).as(even.body()).isEqualTo(200);
         assertThat(json(even).path("moves")).isEmpty();
         assertThat(json(even)
@@ -222,28 +222,28 @@ class ManagementTest extends WithOneBroker {
                         .path("replicas")
                         .asInt())
                 .isPositive();
-        assertThat(act("rebalance-replicas", "{\"dryRun\": true, \"stop\": true}")
+        assertThat(postAction("rebalance-replicas", "{\"dryRun\": true, \"stop\": true}")
                         .statusCode())
                 .isEqualTo(400);
-        assertThat(act("alter-broker-config", "{\"settings\": {\"reassignment.max-per-broker\": \"3\"}}")
+        assertThat(postAction("alter-broker-config", "{\"settings\": {\"reassignment.max-per-broker\": \"3\"}}")
                         .statusCode())
                 .isEqualTo(200);
         assertThat(origin(json(broker.http("/api/v1/configuration")).path("settings"), "millrace.reassignment.max-per-broker"))
                 .isEqualTo("DYNAMIC all brokers");
-        assertThat(act("alter-broker-config", "{\"brokerId\": 99, \"resetSettings\": [\"reassignment.max-per-broker\"]}")
+        assertThat(postAction("alter-broker-config", "{\"brokerId\": 99, \"resetSettings\": [\"reassignment.max-per-broker\"]}")
                         .statusCode())
                 .isEqualTo(404);
-        assertThat(act("alter-broker-config", "{\"settings\": {\"broker-id\": \"3\"}}")
+        assertThat(postAction("alter-broker-config", "{\"settings\": {\"broker-id\": \"3\"}}")
                         .statusCode())
                 .isEqualTo(400);
 
-        HttpResponse<String> alone = act("drain-broker", "{\"brokerId\": " + self + ", \"dryRun\": true}");
+        HttpResponse<String> alone = postAction("drain-broker", "{\"brokerId\": " + self + ", \"dryRun\": true}");
         assertThat(alone.statusCode()).isEqualTo(409);
         assertThat(json(alone).path("reason").asText()).isEqualTo("REASSIGNMENT_REFUSED");
-        assertThat(act("undrain-broker", "{\"brokerId\": " + self + "}").statusCode())
+        assertThat(postAction("undrain-broker", "{\"brokerId\": " + self + "}").statusCode())
                 .isEqualTo(200);
-        assertThat(act("undrain-broker", "{\"brokerId\": 99}").statusCode()).isEqualTo(404);
-        assertThat(act("unregister-broker", "{\"brokerId\": " + self + "}").statusCode())
+        assertThat(postAction("undrain-broker", "{\"brokerId\": 99}").statusCode()).isEqualTo(404);
+        assertThat(postAction("unregister-broker", "{\"brokerId\": " + self + "}").statusCode())
                 .isEqualTo(409);
     }
 
@@ -252,14 +252,14 @@ class ManagementTest extends WithOneBroker {
         commit("movers", topic, 2);
 
         HttpResponse<String> planned =
-                act("reset-offsets", "{\"group\": \"movers\", \"earliest\": true, \"dryRun\": true}");
-        HttpResponse<String> done = act("reset-offsets", "{\"group\": \"movers\", \"offset\": 1}");
+                postAction("reset-offsets", "{\"group\": \"movers\", \"earliest\": true, \"dryRun\": true}");
+        HttpResponse<String> done = postAction("reset-offsets", "{\"group\": \"movers\", \"offset\": 1}");
 
         assertThat(json(planned).path("offsets").get(0).path("after").asText()).isEqualTo("0");
         assertThat(json(done).path("offsets").get(0).path("before").asText()).isEqualTo("2");
         assertThat(json(done).path("offsets").get(0).path("after").asText()).isEqualTo("1");
-        assertThat(act("delete-group", "{\"group\": \"movers\"}").statusCode()).isEqualTo(200);
-        assertThat(act("delete-group", "{\"group\": \"movers\"}").statusCode()).isEqualTo(404);
+        assertThat(postAction("delete-group", "{\"group\": \"movers\"}").statusCode()).isEqualTo(200);
+        assertThat(postAction("delete-group", "{\"group\": \"movers\"}").statusCode()).isEqualTo(404);
     }
 
     @Test
@@ -292,32 +292,32 @@ class ManagementTest extends WithOneBroker {
                 "{\"name\": \"x\"} {\"name\": \"y\"}"
             })
     void malformedBodyIsRejected(String body) throws Exception {
-        HttpResponse<String> answer =
+        HttpResponse<String> response =
                 post("/api/v1/actions/delete-topic", String.valueOf(body), "Content-Type", "application/json");
 
-        assertThat(answer.statusCode()).as(answer.body()).isBetween(400, 404);
-        assertThat(answer.body()).doesNotContain("Exception");
-        openApi.check("POST /api/v1/actions/delete-topic", answer);
+        assertThat(response.statusCode()).as(response.body()).isBetween(400, 404);
+        assertThat(response.body()).doesNotContain("Exception");
+        openApi.check("POST /api/v1/actions/delete-topic", response);
     }
 
     @Test
     void oversizedBodyIsRejected() throws Exception {
-        HttpResponse<String> answer = post(
+        HttpResponse<String> response = post(
                 "/api/v1/actions/delete-topic",
                 "{\"name\": \"" + "x".repeat(MIB) + "\"}",
                 "Content-Type",
                 "application/json");
 
-        assertThat(answer.statusCode()).isEqualTo(413);
-        assertThat(json(answer).path("reason").asText()).isEqualTo("BODY_TOO_LARGE");
+        assertThat(response.statusCode()).isEqualTo(413);
+        assertThat(json(response).path("reason").asText()).isEqualTo("BODY_TOO_LARGE");
     }
 
     @Test
     void unsupportedMethodReturnsAllowHeader() throws Exception {
-        HttpResponse<String> answer = broker.http("GET", "/api/v1/actions/delete-topic");
+        HttpResponse<String> response = broker.http("GET", "/api/v1/actions/delete-topic");
 
-        assertThat(answer.statusCode()).isEqualTo(405);
-        assertThat(answer.headers().firstValue("Allow")).hasValue("POST");
+        assertThat(response.statusCode()).isEqualTo(405);
+        assertThat(response.headers().firstValue("Allow")).hasValue("POST");
     }
 
     @Test

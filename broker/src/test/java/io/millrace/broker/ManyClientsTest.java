@@ -1,6 +1,6 @@
 package io.millrace.broker;
 
-import static io.millrace.broker.WithOneBroker.told;
+import static io.millrace.broker.SingleBrokerTestBase.errorOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.common.util.concurrent.ListenableFuture;
@@ -33,14 +33,14 @@ class ManyClientsTest {
 
     @Test
     void requestsAreEitherWrittenOrRejectedWithRetryDelay(@TempDir Path directory) throws Exception {
-        Map<String, String> littleRoom = Map.of(
+        Map<String, String> smallLimits = Map.of(
                 "millrace.broker-id", "1",
                 "millrace.max-message-size", "64 KiB",
                 "millrace.max-request-size", "128 KiB",
                 "millrace.client.pending-bytes", "256 KiB",
                 "millrace.client.connection-bytes", "128 KiB");
         List<ManagedChannel> channels = new ArrayList<>();
-        try (TestBroker broker = TestBroker.start(directory, littleRoom)) {
+        try (TestBroker broker = TestBroker.start(directory, smallLimits)) {
             AdminServiceGrpc.newBlockingStub(broker.channel())
                     .createTopic(CreateTopicRequest.newBuilder()
                             .setName("many")
@@ -53,27 +53,27 @@ class ManyClientsTest {
                     .setRecords(Records.newBuilder()
                             .addRecords(Record.newBuilder().setValue(ByteString.copyFrom(new byte[60_000]))))
                     .build();
-            List<ListenableFuture<ProduceResponse>> answers = new ArrayList<>();
+            List<ListenableFuture<ProduceResponse>> responses = new ArrayList<>();
             for (int i = 0; i < CLIENTS; i++) {
                 ManagedChannel channel = NettyChannelBuilder.forAddress(
                                 "127.0.0.1",
-                                broker.settings().frontDoor().address().port())
+                                broker.settings().clientListener().address().port())
                         .usePlaintext()
                         .build();
                 channels.add(channel);
                 for (int j = 0; j < REQUESTS; j++) {
-                    answers.add(MessageServiceGrpc.newFutureStub(channel).produce(request));
+                    responses.add(MessageServiceGrpc.newFutureStub(channel).produce(request));
                 }
             }
             int written = 0;
-            for (ListenableFuture<ProduceResponse> answer : answers) {
+            for (ListenableFuture<ProduceResponse> response : responses) {
                 try {
-                    answer.get();
+                    response.get();
                     written++;
                 } catch (ExecutionException e) {
-                    WithOneBroker.Told told = told((StatusRuntimeException) Objects.requireNonNull(e.getCause()));
-                    assertThat(told.reason()).isEqualTo(ErrorReason.OVERLOADED);
-                    assertThat(told.retry()).isTrue();
+                    SingleBrokerTestBase.GrpcError error = errorOf((StatusRuntimeException) Objects.requireNonNull(e.getCause()));
+                    assertThat(error.reason()).isEqualTo(ErrorReason.OVERLOADED);
+                    assertThat(error.retry()).isTrue();
                 }
             }
             assertThat(written).isPositive();

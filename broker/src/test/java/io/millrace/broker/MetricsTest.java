@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.millrace.broker.metrics.PrometheusText;
-import io.millrace.broker.metrics.PrometheusText.Family;
+import io.millrace.broker.observability.metrics.PrometheusText;
+import io.millrace.broker.observability.metrics.PrometheusText.Family;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.DeleteTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
@@ -25,24 +25,24 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests the Prometheus metrics of a real broker, and checks the documentation and the dashboard against them. */
-class MetricsTest extends WithOneBroker {
+class MetricsTest extends SingleBrokerTestBase {
     private static final Path ROOT = Path.of("..");
     private static final Pattern NAME_IN_EXPRESSION = Pattern.compile("\\b(millrace|jvm|process|system)_[a-z0-9_]+");
 
     private static Map<String, Family> scrape() throws Exception {
-        HttpResponse<String> answer = broker.http("/metrics");
-        assertThat(answer.statusCode()).isEqualTo(200);
-        assertThat(answer.headers().firstValue("Content-Type")).hasValue("text/plain; version=0.0.4; charset=UTF-8");
-        return PrometheusText.parse(answer.body());
+        HttpResponse<String> response = broker.http("/metrics");
+        assertThat(response.statusCode()).isEqualTo(200);
+        assertThat(response.headers().firstValue("Content-Type")).hasValue("text/plain; version=0.0.4; charset=UTF-8");
+        return PrometheusText.parse(response.body());
     }
 
     private static double value(Map<String, Family> families, String name, String... labels) {
-        Map<String, String> wanted = labels.length == 0 ? Map.of() : Map.of(labels[0], labels[1]);
+        Map<String, String> expectedLabels = labels.length == 0 ? Map.of() : Map.of(labels[0], labels[1]);
         return families.values().stream()
                 .flatMap(family -> family.samples.stream())
-                .filter(sample -> sample.name().equals(name) && sample.labels().equals(wanted))
+                .filter(sample -> sample.name().equals(name) && sample.labels().equals(expectedLabels))
                 .findFirst()
-                .orElseThrow(() -> new AssertionError("no sample " + name + wanted))
+                .orElseThrow(() -> new AssertionError("no sample " + name + expectedLabels))
                 .value();
     }
 
@@ -104,7 +104,7 @@ class MetricsTest extends WithOneBroker {
     @Test
     @Timeout(60)
     void everyMillraceMetricIsDocumentedOnce() throws Exception {
-        everythingHasHappened();
+        triggerAllMetrics();
         List<String> rows = scrape().values().stream()
                 .filter(family -> family.name.startsWith("millrace_"))
                 .map(MetricsTest::row)
@@ -132,7 +132,7 @@ class MetricsTest extends WithOneBroker {
     @Test
     @Timeout(60)
     void dashboardUsesOnlyExistingMetrics() throws Exception {
-        everythingHasHappened();
+        triggerAllMetrics();
         System.gc(); // the GC pause metric appears after the first pause, and is recorded asynchronously
         while (!scrape().containsKey("jvm_gc_pause_seconds")) {
             Thread.onSpinWait();
@@ -155,7 +155,7 @@ class MetricsTest extends WithOneBroker {
         }
     }
 
-    private static void everythingHasHappened() throws Exception {
+    private static void triggerAllMetrics() throws Exception {
         String topic = newTopic(1);
         messages.produce(records(topic, 0, value("x")));
         failure(() -> messages.fetch(fetch("no-such-topic", 0, 0).build()));

@@ -21,31 +21,31 @@ public final class OpenApi {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final JsonSchemaFactory SCHEMAS = JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012);
 
-    private final JsonNode description;
+    private final JsonNode specification;
 
     public OpenApi(String yaml) throws JsonProcessingException {
-        this.description = new YAMLMapper().readTree(yaml);
-        assertThat(description.path("openapi").asText()).startsWith("3.1.");
+        this.specification = new YAMLMapper().readTree(yaml);
+        assertThat(specification.path("openapi").asText()).startsWith("3.1.");
     }
 
     /**
      * Returns the object schemas that allow additional properties, in which an undocumented field would go unnoticed.
      */
     List<JsonNode> openObjects() {
-        return within(description)
+        return descendants(specification)
                 .filter(node -> node.has("properties") && !node.has("additionalProperties"))
                 .toList();
     }
 
-    private static Stream<JsonNode> within(JsonNode node) {
+    private static Stream<JsonNode> descendants(JsonNode node) {
         return Stream.concat(
-                Stream.of(node), StreamSupport.stream(node.spliterator(), false).flatMap(OpenApi::within));
+                Stream.of(node), StreamSupport.stream(node.spliterator(), false).flatMap(OpenApi::descendants));
     }
 
     /** Returns all operations in the form {@code GET /path/{parameter}}. */
     Set<String> operations() {
         Set<String> operations = new TreeSet<>();
-        description.path("paths").properties().forEach(path -> path.getValue()
+        specification.path("paths").properties().forEach(path -> path.getValue()
                 .fieldNames()
                 .forEachRemaining(
                         method -> operations.add(method.toUpperCase(java.util.Locale.ROOT) + " " + path.getKey())));
@@ -53,17 +53,17 @@ public final class OpenApi {
     }
 
     /** Asserts that the response's status, content type and body match the operation's specification. */
-    void check(String operation, HttpResponse<String> answer) throws JsonProcessingException {
-        String as = operation + " -> " + answer.statusCode() + " " + answer.body();
+    void check(String operation, HttpResponse<String> actual) throws JsonProcessingException {
+        String context = operation + " -> " + actual.statusCode() + " " + actual.body();
         JsonNode responses = operation(operation).path("responses");
         JsonNode response = resolved(
-                responses.path(responses.has("" + answer.statusCode()) ? "" + answer.statusCode() : "default"));
-        assertThat(response.isMissingNode()).as(as).isFalse();
-        String type = answer.headers().firstValue("Content-Type").orElse("").replaceAll(";.*", "");
+                responses.path(responses.has("" + actual.statusCode()) ? "" + actual.statusCode() : "default"));
+        assertThat(response.isMissingNode()).as(context).isFalse();
+        String type = actual.headers().firstValue("Content-Type").orElse("").replaceAll(";.*", "");
         JsonNode schema = response.path("content").path(type).path("schema");
-        assertThat(schema.isMissingNode()).as(as).isFalse();
+        assertThat(schema.isMissingNode()).as(context).isFalse();
         if (type.equals("application/json")) {
-            checkContent(as, schema, answer.body());
+            checkContent(context, schema, actual.body());
         }
     }
 
@@ -81,24 +81,24 @@ public final class OpenApi {
     public void checkSchema(String name, String content) throws JsonProcessingException {
         checkContent(
                 name + " " + content,
-                description.path("components").path("schemas").path(name),
+                specification.path("components").path("schemas").path(name),
                 content);
     }
 
-    private void checkContent(String as, JsonNode schema, String content) throws JsonProcessingException {
+    private void checkContent(String context, JsonNode schema, String content) throws JsonProcessingException {
         ObjectNode root = schema.deepCopy();
-        root.set("components", description.path("components"));
+        root.set("components", specification.path("components"));
         assertThat(SCHEMAS.getSchema(root).validate(JSON.readTree(content)))
-                .as(as)
+                .as(context)
                 .isEmpty();
     }
 
     private JsonNode operation(String operation) {
         String[] parts = operation.split(" ", 2);
-        return description.path("paths").path(parts[1]).path(parts[0].toLowerCase(java.util.Locale.ROOT));
+        return specification.path("paths").path(parts[1]).path(parts[0].toLowerCase(java.util.Locale.ROOT));
     }
 
     private JsonNode resolved(JsonNode node) {
-        return node.has("$ref") ? description.at(node.path("$ref").asText().substring(1)) : node;
+        return node.has("$ref") ? specification.at(node.path("$ref").asText().substring(1)) : node;
     }
 }

@@ -23,7 +23,7 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-class ResultsPerMessageTest extends WithOneBroker {
+class ResultsPerMessageTest extends SingleBrokerTestBase {
     private static final Record TOO_LARGE =
             Record.newBuilder().setValue(ByteString.copyFrom(new byte[MIB])).build();
     private static final Record BEFORE_1970 =
@@ -36,7 +36,7 @@ class ResultsPerMessageTest extends WithOneBroker {
                 StatusRuntimeException.class,
                 () -> messages.produce(records(topic, 0, value("a"), TOO_LARGE, value("b"), BEFORE_1970)));
 
-        assertThat(told(thrown).reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
+        assertThat(errorOf(thrown).reason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
         Rejections rejections = rejectionsIn(thrown);
         assertThat(rejections.getCount()).isEqualTo(2);
         assertThat(rejections.getFirstList()).extracting(Rejection::getIndex).containsExactly(1, 3);

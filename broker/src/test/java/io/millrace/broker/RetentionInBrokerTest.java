@@ -88,8 +88,8 @@ class RetentionInBrokerTest {
     }
 
     private static void awaitEarliest(MessageServiceBlockingStub messages, String topic, long expected) {
-        long giveUp = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (offsets(messages, topic).getEarliest() < expected && System.nanoTime() < giveUp) {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
+        while (offsets(messages, topic).getEarliest() < expected && System.nanoTime() < deadline) {
             Thread.onSpinWait();
         }
         assertThat(offsets(messages, topic).getEarliest()).isEqualTo(expected);

@@ -11,8 +11,8 @@ import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.controller.ControllerCommand;
-import io.millrace.partition.replica.ControlMessage;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.serialization.NamedCborSerializer;
 import java.io.NotSerializableException;
 import java.util.ArrayList;
@@ -48,7 +48,7 @@ class SerialNamesTest {
     private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
     private static final Serialization SERIALIZATION = SerializationExtension.get(Adapter.toClassic(KIT.system()));
 
-    private record Unnamed() implements ControlMessage {}
+    private record Unnamed() implements JacksonSerializable {}
 
     @AfterAll
     static void shutDown() {
@@ -62,7 +62,7 @@ class SerialNamesTest {
                 .withImportOption(new ImportOption.DoNotIncludeTests())
                 .importPackages("io.millrace.partition", "io.millrace.controller", "io.millrace.broker")) {
             // The controller's internal messages never leave their broker.
-            if (type.isAssignableTo(ControlMessage.class)
+            if (type.isAssignableTo(JacksonSerializable.class)
                     && !type.isInterface()
                     && !type.isEquivalentTo(Unnamed.class)
                     && !type.isAssignableTo(ControllerCommand.Internal.class)) {

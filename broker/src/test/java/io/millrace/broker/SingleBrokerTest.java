@@ -45,7 +45,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** End-to-end tests from the client's socket to the disk, on a single-broker cluster. */
-class SingleBrokerTest extends WithOneBroker {
+class SingleBrokerTest extends SingleBrokerTestBase {
     @Test
     void plainRecordsRoundTrip() {
         String topic = newTopic(1);
@@ -163,26 +163,26 @@ class SingleBrokerTest extends WithOneBroker {
         String topic = newTopic(3);
         Record keyed = Record.newBuilder().setKey(utf8("customer-7")).build();
 
-        int chosen = messages.produce(anywhere(topic, keyed)).getPartition();
+        int chosen = messages.produce(withoutPartition(topic, keyed)).getPartition();
 
-        assertThat(messages.produce(anywhere(topic, keyed)).getPartition()).isEqualTo(chosen);
-        List<Integer> inTurn = new ArrayList<>();
+        assertThat(messages.produce(withoutPartition(topic, keyed)).getPartition()).isEqualTo(chosen);
+        List<Integer> roundRobin = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
-            inTurn.add(messages.produce(anywhere(topic, value("x"))).getPartition());
+            roundRobin.add(messages.produce(withoutPartition(topic, value("x"))).getPartition());
         }
-        assertThat(inTurn).containsExactlyInAnyOrder(0, 1, 2);
+        assertThat(roundRobin).containsExactlyInAnyOrder(0, 1, 2);
     }
 
     @Test
     void produceStreamRespondsToEachRequestAndSurvivesFailures() throws Exception {
         String topic = newTopic(2);
-        Map<Long, ProduceStreamResponse> answers = new HashMap<>();
+        Map<Long, ProduceStreamResponse> responses = new HashMap<>();
         CompletableFuture<Void> ended = new CompletableFuture<>();
         StreamObserver<ProduceStreamRequest> requests = MessageServiceGrpc.newStub(broker.channel())
                 .produceStream(new StreamObserver<>() {
                     @Override
-                    public void onNext(ProduceStreamResponse answer) {
-                        answers.put(answer.getCorrelationId(), answer);
+                    public void onNext(ProduceStreamResponse response) {
+                        responses.put(response.getCorrelationId(), response);
                     }
 
                     @Override
@@ -207,13 +207,13 @@ class SingleBrokerTest extends WithOneBroker {
         requests.onCompleted();
         ended.get(30, TimeUnit.SECONDS);
 
-        assertThat(answers).hasSize(count);
-        assertThat(requireNonNull(answers.get(100L)).getError().getReason()).isEqualTo(ErrorReason.UNKNOWN_TOPIC);
-        assertThat(requireNonNull(answers.get(100L)).getError().getStatusCode())
+        assertThat(responses).hasSize(count);
+        assertThat(requireNonNull(responses.get(100L)).getError().getReason()).isEqualTo(ErrorReason.UNKNOWN_TOPIC);
+        assertThat(requireNonNull(responses.get(100L)).getError().getStatusCode())
                 .isEqualTo(Status.Code.NOT_FOUND.value());
-        assertThat(requireNonNull(answers.get(99L)).getResponse().getBaseOffset())
+        assertThat(requireNonNull(responses.get(99L)).getResponse().getBaseOffset())
                 .isEqualTo(49);
-        assertThat(requireNonNull(answers.get(499L)).getResponse().getBaseOffset())
+        assertThat(requireNonNull(responses.get(499L)).getResponse().getBaseOffset())
                 .isEqualTo(249);
         List<Record> stored = new ArrayList<>();
         while (stored.size() < 250) {
@@ -226,16 +226,16 @@ class SingleBrokerTest extends WithOneBroker {
 
     /** The responses of a fetch stream, by correlation id. */
     private static final class Fetched implements StreamObserver<FetchStreamResponse> {
-        final Map<Long, CompletableFuture<FetchStreamResponse>> answers = new ConcurrentHashMap<>();
+        final Map<Long, CompletableFuture<FetchStreamResponse>> responses = new ConcurrentHashMap<>();
         final CompletableFuture<Void> ended = new CompletableFuture<>();
 
         CompletableFuture<FetchStreamResponse> of(long id) {
-            return answers.computeIfAbsent(id, each -> new CompletableFuture<>());
+            return responses.computeIfAbsent(id, each -> new CompletableFuture<>());
         }
 
         @Override
-        public void onNext(FetchStreamResponse answer) {
-            of(answer.getCorrelationId()).complete(answer);
+        public void onNext(FetchStreamResponse response) {
+            of(response.getCorrelationId()).complete(response);
         }
 
         @Override
@@ -301,7 +301,7 @@ class SingleBrokerTest extends WithOneBroker {
         assertThat(metadata.getClusterId()).isNotBlank();
         assertThat(metadata.getControllerId()).isEqualTo(1);
         assertThat(metadata.getBrokers(0).getPort())
-                .isEqualTo(broker.settings().frontDoor().address().port());
+                .isEqualTo(broker.settings().clientListener().address().port());
         assertThat(metadata.getBrokers(0).getAlive()).isTrue();
         assertThat(metadata.getTopics(0).getPartitions(1).getLeader()).isEqualTo(1);
         assertThat(metadata.getTopics(0).getPartitions(1).getLeaderTerm()).isPositive();
@@ -410,10 +410,10 @@ class SingleBrokerTest extends WithOneBroker {
             assertThat(broker.http(nowhere).body()).contains("NOT_FOUND");
         }
         for (String readOnly : List.of("/ready", "/api/v1/topics", "/api/v1/topics/" + topic)) {
-            HttpResponse<String> refused = broker.http("DELETE", readOnly);
-            assertThat(refused.statusCode()).isEqualTo(405);
-            assertThat(refused.body()).contains("METHOD_NOT_ALLOWED");
-            assertThat(refused.headers().firstValue("Allow")).hasValue("GET, HEAD");
+            HttpResponse<String> rejected = broker.http("DELETE", readOnly);
+            assertThat(rejected.statusCode()).isEqualTo(405);
+            assertThat(rejected.body()).contains("METHOD_NOT_ALLOWED");
+            assertThat(rejected.headers().firstValue("Allow")).hasValue("GET, HEAD");
             assertThat(broker.http("HEAD", readOnly).statusCode()).isEqualTo(200);
         }
         assertThat(broker.http("/cluster/members").body()).contains("broker-1");

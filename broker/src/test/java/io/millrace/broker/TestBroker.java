@@ -33,7 +33,7 @@ final class TestBroker implements AutoCloseable {
         this.broker = broker;
         this.settings = settings;
         this.channel = NettyChannelBuilder.forAddress(
-                        "127.0.0.1", settings.frontDoor().address().port())
+                        "127.0.0.1", settings.clientListener().address().port())
                 .usePlaintext()
                 .maxInboundMessageSize(16 << 20)
                 .build();
@@ -52,18 +52,18 @@ final class TestBroker implements AutoCloseable {
 
     /** Waits until the client port and the HTTP port are open. */
     void awaitServing() throws Exception {
-        awaitPort(settings.frontDoor().address());
+        awaitPort(settings.clientListener().address());
         awaitPort(settings.http().address());
     }
 
     private static void awaitPort(HostPort address) throws Exception {
-        long giveUp = System.nanoTime() + TimeUnit.SECONDS.toNanos(READY_SECONDS_MAX);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(READY_SECONDS_MAX);
         while (true) {
             try {
                 new Socket(address.host(), address.port()).close();
                 return;
             } catch (IOException e) {
-                if (System.nanoTime() > giveUp) {
+                if (System.nanoTime() > deadline) {
                     throw e;
                 }
                 Thread.onSpinWait();

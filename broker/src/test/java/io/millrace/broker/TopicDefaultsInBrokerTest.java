@@ -1,11 +1,11 @@
 package io.millrace.broker;
 
 import org.junit.jupiter.api.Tag;
-import static io.millrace.broker.WithOneBroker.batch;
-import static io.millrace.broker.WithOneBroker.batches;
-import static io.millrace.broker.WithOneBroker.fetch;
-import static io.millrace.broker.WithOneBroker.records;
-import static io.millrace.broker.WithOneBroker.value;
+import static io.millrace.broker.SingleBrokerTestBase.batch;
+import static io.millrace.broker.SingleBrokerTestBase.batches;
+import static io.millrace.broker.SingleBrokerTestBase.fetch;
+import static io.millrace.broker.SingleBrokerTestBase.records;
+import static io.millrace.broker.SingleBrokerTestBase.value;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.protocol.Bytes;

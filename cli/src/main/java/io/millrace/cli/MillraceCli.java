@@ -10,7 +10,7 @@ import io.millrace.cli.admin.WaitReadyCommand;
 import io.millrace.cli.records.BenchCommand;
 import io.millrace.cli.records.ConsumeCommand;
 import io.millrace.cli.records.ProduceCommand;
-import io.millrace.cli.support.Advice;
+import io.millrace.cli.support.ErrorFormatter;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
@@ -102,7 +102,7 @@ public final class MillraceCli implements Runnable {
                 .setColorScheme(new ColorScheme.Builder(Ansi.OFF).build())
                 .setUsageHelpAutoWidth(false)
                 .setCaseInsensitiveEnumValuesAllowed(true)
-                .setParameterExceptionHandler((e, args) -> onWrongUsage(console, e))
+                .setParameterExceptionHandler((e, args) -> onUsageError(console, e))
                 .setExecutionExceptionHandler((e, command, parsed) -> onFailure(console, e));
     }
 
@@ -112,7 +112,7 @@ public final class MillraceCli implements Runnable {
         command.getSubcommands().values().forEach(MillraceCli::setVersion);
     }
 
-    private static int onWrongUsage(Console console, ParameterException e) {
+    private static int onUsageError(Console console, ParameterException e) {
         CommandSpec command = e.getCommandLine().getCommandSpec();
         console.err().println("millrace: " + describe(e) + "; see '" + command.qualifiedName() + " --help'");
         return ExitStatus.USAGE;
@@ -129,9 +129,9 @@ public final class MillraceCli implements Runnable {
         }
         if (e instanceof UnmatchedArgumentException unmatched && unmatched.isUnknownOption()) {
             String option = unmatched.getUnmatched().get(0);
-            boolean isOfACommand = e.getCommandLine().getSubcommands().values().stream()
+            boolean isSubcommandOption = e.getCommandLine().getSubcommands().values().stream()
                     .anyMatch(command -> command.getCommandSpec().findOption(nameOf(option)) != null);
-            if (isOfACommand) {
+            if (isSubcommandOption) {
                 return "'" + option + "' must come after the command";
             }
         }
@@ -149,7 +149,7 @@ public final class MillraceCli implements Runnable {
 
     private static int onFailure(Console console, Exception thrown) throws Exception {
         if (thrown instanceof MillraceException failure) {
-            console.err().println("millrace: " + Advice.describe(failure));
+            console.err().println("millrace: " + ErrorFormatter.describe(failure));
             return ExitStatus.FAILED;
         }
         if (thrown instanceof CliException failure) {

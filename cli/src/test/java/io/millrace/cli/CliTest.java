@@ -71,8 +71,8 @@ class CliTest {
         return run(new byte[0], args);
     }
 
-    private Result run(InputStream in, OutputStream out, ByteArrayOutputStream seen, String... args) {
-        return run(in, out, seen, new ByteArrayOutputStream(), args);
+    private Result run(InputStream in, OutputStream out, ByteArrayOutputStream captured, String... args) {
+        return run(in, out, captured, new ByteArrayOutputStream(), args);
     }
 
     private Result run(ByteArrayOutputStream err, String... args) {
@@ -81,7 +81,7 @@ class CliTest {
     }
 
     private Result run(
-            InputStream in, OutputStream out, ByteArrayOutputStream seen, ByteArrayOutputStream err, String... args) {
+            InputStream in, OutputStream out, ByteArrayOutputStream captured, ByteArrayOutputStream err, String... args) {
         int status = MillraceCli.run(
                 new Console(
                         in,
@@ -90,7 +90,7 @@ class CliTest {
                         Map.of("MILLRACE_BOOTSTRAP", cluster.bootstrap()),
                         false),
                 args);
-        return new Result(status, Bytes.wrap(seen.toByteArray()), Bytes.wrap(err.toByteArray()));
+        return new Result(status, Bytes.wrap(captured.toByteArray()), Bytes.wrap(err.toByteArray()));
     }
 
     @Test
@@ -134,9 +134,9 @@ class CliTest {
     @Test
     void existingOrMissingTopicIsAnErrorUnlessIgnoredByOption() {
         cluster.createTopic("orders", 1);
-        Result refused = run("topic", "create", "orders");
-        assertThat(refused.status()).isEqualTo(1);
-        assertThat(refused.err().lines()).singleElement().asString().contains("--if-not-exists");
+        Result rejected = run("topic", "create", "orders");
+        assertThat(rejected.status()).isEqualTo(1);
+        assertThat(rejected.err().lines()).singleElement().asString().contains("--if-not-exists");
         assertThat(run("topic", "create", "orders", "--if-not-exists").status()).isZero();
         assertThat(run("topic", "create", "orders", "--if-not-exists", "--json").out())
                 .isEqualTo(run("topic", "describe", "orders", "--json").out());
@@ -188,7 +188,7 @@ class CliTest {
     void clusterStatusWatchRefreshesUntilInterrupted() throws Exception {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         CountDownLatch shownTwice = new CountDownLatch(2);
-        OutputStream seen = new OutputStream() {
+        OutputStream captured = new OutputStream() {
             @Override
             public void write(int one) {
                 out.write(one);
@@ -203,7 +203,7 @@ class CliTest {
         Thread watching = new Thread(() -> MillraceCli.run(
                 new Console(
                         InputStream.nullInputStream(),
-                        seen,
+                        captured,
                         new PrintStream(OutputStream.nullOutputStream(), true, UTF_8),
                         Map.of("MILLRACE_BOOTSTRAP", cluster.bootstrap()),
                         false),
@@ -288,10 +288,10 @@ class CliTest {
         cluster.createTopic("lines", 1);
         cluster.limitRequestsTo(200);
         try (PipedOutputStream writer = new PipedOutputStream();
-                PipedInputStream quiet = new PipedInputStream(writer, 1_024)) {
+                PipedInputStream idleInput = new PipedInputStream(writer, 1_024)) {
             writer.write(("x".repeat(300) + "\n").getBytes(UTF_8));
             ByteArrayOutputStream out = new ByteArrayOutputStream();
-            Result result = run(quiet, out, out, "produce", "lines");
+            Result result = run(idleInput, out, out, "produce", "lines");
             assertThat(result.status()).isEqualTo(1);
             assertThat(result.err()).contains("millrace: line 1 was not acknowledged");
         }
@@ -317,7 +317,7 @@ class CliTest {
     void consumeHonorsStartAndStopOptions() {
         cluster.createTopic("lines", 1);
         run("0\n1\n2\n3\n4\n".getBytes(UTF_8), "produce", "lines");
-        cluster.trim("lines", 0, 1);
+        cluster.truncatePrefix("lines", 0, 1);
 
         assertThat(run("consume", "lines", "-e").out()).isEqualTo("1\n2\n3\n4\n");
         assertThat(run("consume", "lines", "-e", "--offset", "3").out()).isEqualTo("3\n4\n");

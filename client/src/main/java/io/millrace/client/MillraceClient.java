@@ -4,7 +4,7 @@ import io.grpc.ManagedChannel;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
@@ -15,12 +15,12 @@ import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
-import io.millrace.client.internal.network.Calls;
+import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterIdPin;
-import io.millrace.client.internal.network.Connections;
+import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.Futures;
-import io.millrace.client.internal.network.Wires;
+import io.millrace.client.internal.network.TransportFactory;
 import io.millrace.client.internal.producer.DefaultProducer;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.client.internal.util.SystemTimers;
@@ -58,10 +58,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class MillraceClient implements AutoCloseable {
     private final ClientSettings settings;
-    private final Connections connections;
+    private final ConnectionPool connections;
     private final Timers timers;
     private final RandomGenerator random;
-    private final Calls calls;
+    private final RetryingCaller calls;
     private final Runnable onClose;
     /** The open producers and consumers, which {@link #close} closes. */
     private final Set<DefaultProducer> producers = ConcurrentHashMap.newKeySet();
@@ -79,8 +79,8 @@ public final class MillraceClient implements AutoCloseable {
         this.settings = settings;
         this.timers = timers;
         this.random = random;
-        this.connections = new Connections(channels, executor, timers, random.nextInt());
-        this.calls = new Calls(settings, connections, timers, random);
+        this.connections = new ConnectionPool(channels, executor, timers, random.nextInt());
+        this.calls = new RetryingCaller(settings, connections, timers, random);
         this.onClose = onClose;
     }
 
@@ -210,7 +210,7 @@ public final class MillraceClient implements AutoCloseable {
      * @throws MillraceException UNKNOWN_TOPIC, or a connection error after the client's timeout
      */
     public int partitions(String topic) {
-        return Futures.await(calls.metadata().recent(topic)).leaders().size();
+        return Futures.await(calls.metadata().fresh(topic)).leaders().size();
     }
 
     /**
@@ -358,7 +358,7 @@ public final class MillraceClient implements AutoCloseable {
 
         /**
          * Sets the id of the cluster that this client must talk to. Calls that reach any other cluster fail with
-         * {@link FailureReason#INCONSISTENT_CLUSTER_ID}. By default, the client stays with the first cluster that
+         * {@link ErrorCode#INCONSISTENT_CLUSTER_ID}. By default, the client stays with the first cluster that
          * responds.
          *
          * @param expectedClusterId the cluster id, or an empty string for the default
@@ -409,7 +409,7 @@ public final class MillraceClient implements AutoCloseable {
                     .withOption(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) CONNECT_TIMEOUT.toMillis())
                     .keepAliveTime(KEEP_ALIVE.toNanos(), TimeUnit.NANOSECONDS)
                     .keepAliveTimeout(KEEP_ALIVE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
-                    .maxInboundMessageSize(Wires.RESPONSE_BYTES_MAX)
+                    .maxInboundMessageSize(TransportFactory.RESPONSE_BYTES_MAX)
                     .build();
         }
     }

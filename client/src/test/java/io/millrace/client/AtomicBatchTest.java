@@ -3,12 +3,12 @@ package io.millrace.client;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.producer.BatchMode;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
@@ -45,7 +45,7 @@ class AtomicBatchTest {
         producer.flush();
 
         assertThat(before.join().offset()).isZero();
-        assertThat(positions(batch)).extracting(RecordPosition::offset).containsExactly(1L, 2L, 3L);
+        assertThat(metadataOf(batch)).extracting(RecordMetadata::offset).containsExactly(1L, 2L, 3L);
         assertThat(after.join().offset()).isEqualTo(4);
         assertThat(cluster.values("orders", 0)).containsExactly("before", "a", "b", "c", "after");
     }
@@ -55,7 +55,7 @@ class AtomicBatchTest {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
 
-        assertThat(positions(producer.sendBatch(kilobytes(20), BatchMode.ATOMIC)))
+        assertThat(metadataOf(producer.sendBatch(kilobytes(20), BatchMode.ATOMIC)))
                 .hasSize(20);
         assertThat(cluster.produceLog()).hasSize(1);
     }
@@ -70,10 +70,10 @@ class AtomicBatchTest {
         var batch = producer.sendBatch(kilobytes(8), BatchMode.ATOMIC);
         var after = producer.send(record("after"));
 
-        assertThat(reasons(batch)).hasSize(8).containsOnly(FailureReason.MESSAGE_TOO_LARGE);
+        assertThat(errorCodes(batch)).hasSize(8).containsOnly(ErrorCode.MESSAGE_TOO_LARGE);
         CompletableFuture.allOf(before, after).join();
         assertThat(cluster.values("orders", 0)).containsExactly("before", "after");
-        assertThat(positions(producer.sendBatch(kilobytes(8), BatchMode.PARTIAL)))
+        assertThat(metadataOf(producer.sendBatch(kilobytes(8), BatchMode.PARTIAL)))
                 .hasSize(8);
     }
 
@@ -82,7 +82,7 @@ class AtomicBatchTest {
         cluster.createTopic("orders", 8);
         Producer producer = fixture.client.newProducer();
 
-        positions(producer.sendBatch(List.of(record("a"), record("b").toPartition(5), record("c")), BatchMode.ATOMIC));
+        metadataOf(producer.sendBatch(List.of(record("a"), record("b").withPartition(5), record("c")), BatchMode.ATOMIC));
 
         assertThat(cluster.values("orders", 5)).containsExactly("a", "b", "c");
     }
@@ -92,9 +92,9 @@ class AtomicBatchTest {
         cluster.createTopic("orders", 2);
         Producer producer = fixture.client.newProducer();
 
-        for (ProducerRecord other : List.of(record("b").toPartition(1), ProducerRecord.of("other", null))) {
-            assertThat(reasons(producer.sendBatch(List.of(record("a").toPartition(0), other), BatchMode.ATOMIC)))
-                    .containsExactly(FailureReason.INVALID_REQUEST, FailureReason.INVALID_REQUEST);
+        for (ProducerRecord other : List.of(record("b").withPartition(1), ProducerRecord.of("other", null))) {
+            assertThat(errorCodes(producer.sendBatch(List.of(record("a").withPartition(0), other), BatchMode.ATOMIC)))
+                    .containsExactly(ErrorCode.INVALID_REQUEST, ErrorCode.INVALID_REQUEST);
         }
         assertThat(cluster.produceLog()).isEmpty();
     }
@@ -105,16 +105,16 @@ class AtomicBatchTest {
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(1024).withBufferBytesMax(5_000));
 
-        assertThat(reasons(producer.sendBatch(kilobytes(5), BatchMode.ATOMIC)))
-                .containsOnly(FailureReason.MESSAGE_TOO_LARGE);
+        assertThat(errorCodes(producer.sendBatch(kilobytes(5), BatchMode.ATOMIC)))
+                .containsOnly(ErrorCode.MESSAGE_TOO_LARGE);
         for (int i = 0; i < 3; i++) {
-            assertThat(positions(producer.sendBatch(kilobytes(4), BatchMode.ATOMIC)))
+            assertThat(metadataOf(producer.sendBatch(kilobytes(4), BatchMode.ATOMIC)))
                     .hasSize(4);
         }
         assertThat(producer.sendBatch(List.of(), BatchMode.ATOMIC).join()).isEmpty();
         producer.close();
-        assertThat(reasons(producer.sendBatch(records("late"), BatchMode.ATOMIC)))
-                .containsExactly(FailureReason.CLOSED);
+        assertThat(errorCodes(producer.sendBatch(records("late"), BatchMode.ATOMIC)))
+                .containsExactly(ErrorCode.CLOSED);
     }
 
     private static ProducerRecord record(String value) {
@@ -131,15 +131,15 @@ class AtomicBatchTest {
                 .toList();
     }
 
-    private static List<RecordPosition> positions(CompletableFuture<List<SendResult>> results) {
+    private static List<RecordMetadata> metadataOf(CompletableFuture<List<SendResult>> results) {
         return results.join().stream()
-                .map(result -> ((SendResult.Written) result).position())
+                .map(result -> ((SendResult.Written) result).metadata())
                 .toList();
     }
 
-    private static List<FailureReason> reasons(CompletableFuture<List<SendResult>> results) {
+    private static List<ErrorCode> errorCodes(CompletableFuture<List<SendResult>> results) {
         return results.join().stream()
-                .map(result -> ((SendResult.Failed) result).failure().reason())
+                .map(result -> ((SendResult.Failed) result).exception().errorCode())
                 .toList();
     }
 }

@@ -20,12 +20,12 @@ public final class ClientFixture implements AutoCloseable {
     final FakeCluster cluster = new FakeCluster(3);
     final TestTimers timers = new TestTimers();
     private final ExecutorService threads = Executors.newCachedThreadPool(ClientThreads.named("test-client"));
-    private final AtomicBoolean wantsMemory = new AtomicBoolean();
+    private final AtomicBoolean outOfMemory = new AtomicBoolean();
     final MillraceClient client = client(Duration.ofSeconds(10));
 
     /** Makes the next connection attempt fail with an {@code OutOfMemoryError}. */
-    void wantMemoryOnce() {
-        wantsMemory.set(true);
+    void failNextConnectWithOutOfMemory() {
+        outOfMemory.set(true);
     }
 
     MillraceClient client(Duration attemptTimeout) {
@@ -33,15 +33,15 @@ public final class ClientFixture implements AutoCloseable {
     }
 
     /** @param connectDelay the time until a connection is established or refused */
-    MillraceClient client(Duration attemptTimeout, Duration connecting) {
-        return client(attemptTimeout, connecting, "");
+    MillraceClient client(Duration attemptTimeout, Duration connectDelay) {
+        return client(attemptTimeout, connectDelay, "");
     }
 
     MillraceClient clientIn(String rack) {
         return client(Duration.ofSeconds(10), Duration.ZERO, rack);
     }
 
-    private MillraceClient client(Duration attemptTimeout, Duration connecting, String rack) {
+    private MillraceClient client(Duration attemptTimeout, Duration connectDelay, String rack) {
         ClientSettings settings = new ClientSettings(
                 HostPort.parseList(cluster.bootstrap()),
                 Duration.ofSeconds(30),
@@ -53,8 +53,8 @@ public final class ClientFixture implements AutoCloseable {
         return new MillraceClient(
                 settings,
                 address -> {
-                    timers.pass(connecting);
-                    if (wantsMemory.getAndSet(false)) {
+                    timers.advance(connectDelay);
+                    if (outOfMemory.getAndSet(false)) {
                         throw new OutOfMemoryError("injected by the test");
                     }
                     return NettyChannelBuilder.forAddress(address.host(), address.port())
@@ -72,7 +72,7 @@ public final class ClientFixture implements AutoCloseable {
             Object value = future.join();
             throw new AssertionError("succeeded: " + value);
         } catch (CompletionException e) {
-            return Futures.failure(e);
+            return Futures.unwrap(e);
         }
     }
 

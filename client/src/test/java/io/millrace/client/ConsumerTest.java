@@ -5,14 +5,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.grpc.Status;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.RecordHandler;
-import io.millrace.client.consumer.ResetPolicy;
+import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.client.consumer.WorkerSettings;
 import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.Producer;
@@ -42,8 +42,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ConsumerTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
-    private static final Duration AT_ONCE = Duration.ZERO;
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration NO_WAIT = Duration.ZERO;
     private static final TopicPartition FIRST = new TopicPartition("orders", 0);
     private static final TopicPartition SECOND = new TopicPartition("orders", 1);
 
@@ -69,7 +69,7 @@ class ConsumerTest {
         try (Producer producer = fixture.client.newProducer()) {
             for (String value : values) {
                 producer.sendSync(ProducerRecord.of(partition.topic(), null, Bytes.utf8(value))
-                        .toPartition(partition.partition()));
+                        .withPartition(partition.partition()));
             }
         }
     }
@@ -78,7 +78,7 @@ class ConsumerTest {
     private static List<String> values(Consumer consumer, int count) {
         List<String> values = new ArrayList<>();
         while (values.size() < count) {
-            List<ConsumerRecord> records = consumer.poll(PATIENCE);
+            List<ConsumerRecord> records = consumer.poll(TIMEOUT);
             assertThat(records).as("after " + values).isNotEmpty();
             records.forEach(record -> values.add(text(record)));
         }
@@ -95,9 +95,9 @@ class ConsumerTest {
     }
 
     private static void await(BooleanSupplier condition) {
-        long giveUp = System.nanoTime() + PATIENCE.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).isLessThan(giveUp);
+            assertThat(System.nanoTime()).isLessThan(deadline);
             Thread.onSpinWait();
         }
     }
@@ -108,8 +108,8 @@ class ConsumerTest {
         Consumer consumer = fixture.client.newConsumer();
         consumer.assign(List.of(new TopicPartition("orders", 0)));
         assertThatThrownBy(() -> consumer.poll(Duration.ofMinutes(1)))
-                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.reason())
-                        .isEqualTo(FailureReason.CONNECTION_FAILED))
+                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.errorCode())
+                        .isEqualTo(ErrorCode.CONNECTION_FAILED))
                 .hasMessageContaining("cannot reach any broker at 127.0.0.1:");
     }
 
@@ -122,11 +122,11 @@ class ConsumerTest {
         Consumer consumer = consumer(FIRST, SECOND);
         List<ConsumerRecord> records = new ArrayList<>();
         while (records.size() < 5) {
-            records.addAll(consumer.poll(PATIENCE));
+            records.addAll(consumer.poll(TIMEOUT));
         }
-        assertThat(records.stream().filter(r -> r.partition().equals(FIRST)).map(ConsumerTest::text))
+        assertThat(records.stream().filter(r -> r.topicPartition().equals(FIRST)).map(ConsumerTest::text))
                 .containsExactly("a", "b", "c");
-        assertThat(records.stream().filter(r -> r.partition().equals(SECOND)).map(ConsumerTest::text))
+        assertThat(records.stream().filter(r -> r.topicPartition().equals(SECOND)).map(ConsumerTest::text))
                 .containsExactly("x", "y");
         assertThat(consumer.position(FIRST)).hasValue(3);
         assertThat(consumer.lag(FIRST)).hasValue(0);
@@ -175,11 +175,11 @@ class ConsumerTest {
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withPollRecordsMax(4), FIRST, SECOND);
         consumer.seekToBeginning();
         await(() -> cluster.fetchLog().size() == 4); // each partition got a response and sent its next fetch
-        List<ConsumerRecord> first = consumer.poll(PATIENCE);
-        List<ConsumerRecord> second = consumer.poll(PATIENCE);
+        List<ConsumerRecord> first = consumer.poll(TIMEOUT);
+        List<ConsumerRecord> second = consumer.poll(TIMEOUT);
         assertThat(first).hasSize(4);
         assertThat(second).hasSize(4);
-        assertThat(first.get(0).partition()).isNotEqualTo(second.get(0).partition());
+        assertThat(first.get(0).topicPartition()).isNotEqualTo(second.get(0).topicPartition());
     }
 
     @Test
@@ -222,7 +222,7 @@ class ConsumerTest {
         consumer.pause(List.of(FIRST));
         produce(SECOND, "other");
         assertThat(values(consumer, 1)).containsExactly("other");
-        assertThat(consumer.poll(AT_ONCE)).isEmpty();
+        assertThat(consumer.poll(NO_WAIT)).isEmpty();
         assertThat(consumer.paused()).containsExactly(FIRST);
         consumer.resume(List.of(FIRST));
         assertThat(values(consumer, 3)).containsExactly(numbered(3));
@@ -242,7 +242,7 @@ class ConsumerTest {
                 FIRST);
         consumer.seekToBeginning();
         await(() -> cluster.fetchLog().size() >= 3);
-        assertThat(consumer.poll(PATIENCE)).hasSize(1);
+        assertThat(consumer.poll(TIMEOUT)).hasSize(1);
         assertThat(cluster.fetchLog()).hasSize(3);
         assertThat(values(consumer, 19)).hasSize(19);
     }
@@ -253,7 +253,7 @@ class ConsumerTest {
         produce(FIRST, Collections.nCopies(6, "x".repeat(10_000)).toArray(String[]::new));
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withBufferBytesMax(50_000), FIRST, SECOND);
         for (int poll = 0; poll < 3; poll++) {
-            assertThat(consumer.poll(PATIENCE)).as("records that fit into half of the buffer").hasSize(2);
+            assertThat(consumer.poll(TIMEOUT)).as("records that fit into half of the buffer").hasSize(2);
         }
     }
 
@@ -261,21 +261,21 @@ class ConsumerTest {
     void outOfRangeOffsetIsResetAccordingToTheStrategy() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(5));
-        cluster.trim("orders", 0, 2);
+        cluster.truncatePrefix("orders", 0, 2);
 
         Consumer earliest = consumer(FIRST);
         earliest.seek(FIRST, 0);
         assertThat(values(earliest, 3)).containsExactly("v2", "v3", "v4");
 
-        Consumer latest = consumer(ConsumerSettings.DEFAULT.withReset(ResetPolicy.LATEST), FIRST);
+        Consumer latest = consumer(ConsumerSettings.DEFAULT.withAutoOffsetReset(OffsetResetStrategy.LATEST), FIRST);
         latest.seek(FIRST, 99);
         await(() -> latest.position(FIRST).orElse(-1) == 5);
 
-        Consumer strict = consumer(ConsumerSettings.DEFAULT.withReset(ResetPolicy.ERROR), FIRST);
-        assertThat(failureOf(strict).reason()).isEqualTo(FailureReason.OFFSET_OUT_OF_RANGE);
+        Consumer strict = consumer(ConsumerSettings.DEFAULT.withAutoOffsetReset(OffsetResetStrategy.NONE), FIRST);
+        assertThat(failureOf(strict).errorCode()).isEqualTo(ErrorCode.OFFSET_OUT_OF_RANGE);
         strict.seek(FIRST, 1);
         MillraceException failure = failureOf(strict);
-        assertThat(failure.reason()).isEqualTo(FailureReason.OFFSET_OUT_OF_RANGE);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.OFFSET_OUT_OF_RANGE);
         assertThat(failure.metadata()).containsEntry("earliest_offset", "2");
         strict.seek(FIRST, 4);
         assertThat(values(strict, 1)).containsExactly("v4");
@@ -291,7 +291,7 @@ class ConsumerTest {
                 consumer(ConsumerSettings.DEFAULT.withFetchBytesMax(15_000).withPrefetchBytesMax(40_000), FIRST);
         consumer.seekToBeginning();
         await(() -> cluster.fetchLog().size() >= 3);
-        cluster.trim("orders", 0, 7);
+        cluster.truncatePrefix("orders", 0, 7);
         List<Long> handled = new CopyOnWriteArrayList<>();
         consumer.forEach(WorkerSettings.DEFAULT.withQueueRecordsMax(1), record -> {
             if (record.offset() == 0) {
@@ -310,12 +310,12 @@ class ConsumerTest {
     void corruptBatchBlocksLaterRecordsUntilSeek() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a", "b", "c");
-        cluster.damage("orders", 0, 1);
+        cluster.corrupt("orders", 0, 1);
         Consumer consumer = consumer(FIRST);
         assertThat(values(consumer, 1)).containsExactly("a");
         produce(FIRST, "d");
         for (int i = 0; i < 100; i++) {
-            assertThat(failureOf(consumer).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
+            assertThat(failureOf(consumer).errorCode()).isEqualTo(ErrorCode.CORRUPT_BATCH);
         }
         consumer.seek(FIRST, 2);
         assertThat(values(consumer, 2)).containsExactly("c", "d");
@@ -341,13 +341,13 @@ class ConsumerTest {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a");
         cluster.failNextFetch(FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.BROKER_NOT_READY, null, Map.of()));
-        assertThat(values(consumer(ConsumerSettings.DEFAULT.withAnyReplica(true), FIRST), 1))
+        assertThat(values(consumer(ConsumerSettings.DEFAULT.withFollowerRead(true), FIRST), 1))
                 .containsExactly("a");
         assertThat(cluster.fetchLog().get(1)).isNotEqualTo(cluster.fetchLog().get(0));
     }
 
     private static MillraceException failureOf(Consumer consumer) {
-        MillraceException failure = catchThrowableOfType(MillraceException.class, () -> consumer.poll(PATIENCE));
+        MillraceException failure = catchThrowableOfType(MillraceException.class, () -> consumer.poll(TIMEOUT));
         assertThat(failure).isNotNull();
         return failure;
     }
@@ -356,10 +356,10 @@ class ConsumerTest {
     void permanentErrorIsThrownAndOtherPartitionsRemainReadable() {
         cluster.createTopic("orders", 1);
         produce(FIRST, "a");
-        TopicPartition nowhere = new TopicPartition("nowhere", 0);
-        Consumer consumer = consumer(nowhere);
+        TopicPartition missing = new TopicPartition("nowhere", 0);
+        Consumer consumer = consumer(missing);
         MillraceException failure = failureOf(consumer);
-        assertThat(failure.reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC);
         assertThat(failure.metadata()).containsEntry("topic", "nowhere");
         consumer.assign(List.of(FIRST));
         assertThat(values(consumer, 1)).containsExactly("a");
@@ -409,7 +409,7 @@ class ConsumerTest {
     void followerReadFetchesFromAFollower() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(3));
-        Consumer consumer = consumer(ConsumerSettings.DEFAULT.withAnyReplica(true), FIRST);
+        Consumer consumer = consumer(ConsumerSettings.DEFAULT.withFollowerRead(true), FIRST);
         assertThat(values(consumer, 3)).containsExactly(numbered(3));
         assertThat(cluster.fetchLog()).isNotEmpty().noneMatch(line -> line.startsWith("1<"));
     }
@@ -419,8 +419,8 @@ class ConsumerTest {
     void followerReadPrefersTheReplicaInTheClientsRack(int broker) {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(3));
-        try (MillraceClient near = fixture.clientIn("rack-" + broker)) {
-            Consumer consumer = near.newConsumer(ConsumerSettings.DEFAULT.withAnyReplica(true));
+        try (MillraceClient rackClient = fixture.clientIn("rack-" + broker)) {
+            Consumer consumer = rackClient.newConsumer(ConsumerSettings.DEFAULT.withFollowerRead(true));
             consumer.assign(List.of(FIRST));
             assertThat(values(consumer, 3)).containsExactly(numbered(3));
         }
@@ -444,10 +444,10 @@ class ConsumerTest {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(FIRST);
         consumer.wakeup();
-        assertThat(consumer.poll(PATIENCE)).isEmpty();
+        assertThat(consumer.poll(TIMEOUT)).isEmpty();
         CompletableFuture<MillraceException> waiting = CompletableFuture.supplyAsync(() -> failureOf(consumer));
         consumer.close();
-        assertThat(waiting.join().reason()).isEqualTo(FailureReason.CLOSED);
+        assertThat(waiting.join().errorCode()).isEqualTo(ErrorCode.CLOSED);
     }
 
     // --------------------------------------------------------------------------------------------------------- workers
@@ -464,18 +464,18 @@ class ConsumerTest {
         try (Producer producer = fixture.client.newProducer()) {
             for (int i = 0; i < 2_000; i++) {
                 var unused = producer.send(ProducerRecord.of("orders", Bytes.utf8("key" + i % 13), Bytes.utf8("v" + i))
-                        .toPartition(i % 2));
+                        .withPartition(i % 2));
             }
         }
         Consumer consumer = consumer(FIRST, SECOND);
         Map<String, List<Long>> seen = new ConcurrentHashMap<>();
         AtomicInteger count = new AtomicInteger();
         var running = inBackground(consumer, new WorkerSettings(4, order, 7), record -> {
-            String what = order == WorkerSettings.Order.KEY
-                    ? record.partition() + "/" + record.key()
-                    : record.partition().toString();
+            String orderingKey = order == WorkerSettings.Order.KEY
+                    ? record.topicPartition() + "/" + record.key()
+                    : record.topicPartition().toString();
             // Not synchronized, because only one thread at a time uses each list.
-            seen.computeIfAbsent(what, key -> new ArrayList<>()).add(record.offset());
+            seen.computeIfAbsent(orderingKey, key -> new ArrayList<>()).add(record.offset());
             if (count.incrementAndGet() == 2_000) {
                 consumer.wakeup();
             }
@@ -497,7 +497,7 @@ class ConsumerTest {
         List<Long> first = new CopyOnWriteArrayList<>();
         Consumer consumer = consumer(FIRST, SECOND);
         var running = inBackground(consumer, new WorkerSettings(2, WorkerSettings.Order.PARTITION, 3), record -> {
-            if (record.partition().equals(FIRST)) {
+            if (record.topicPartition().equals(FIRST)) {
                 release.await();
                 first.add(record.offset());
                 if (first.size() == 50) {
@@ -531,7 +531,7 @@ class ConsumerTest {
                 }));
         assertThat(failure).hasMessageContaining("no such order").hasCauseInstanceOf(IllegalStateException.class);
         assertThat(seen).containsExactly(0L, 1L, 2L, 3L);
-        assertThat(consumer.poll(PATIENCE).get(0).offset()).isEqualTo(3);
+        assertThat(consumer.poll(TIMEOUT).get(0).offset()).isEqualTo(3);
     }
 
     /** Otherwise a record that cannot be handled would be redelivered forever. */
@@ -568,7 +568,7 @@ class ConsumerTest {
         release.countDown();
         reader.join();
         while (seen.size() < 10) {
-            List<ConsumerRecord> records = consumer.poll(PATIENCE);
+            List<ConsumerRecord> records = consumer.poll(TIMEOUT);
             assertThat(records).as("after " + seen).isNotEmpty();
             records.forEach(record -> seen.add(record.offset()));
         }
@@ -579,16 +579,16 @@ class ConsumerTest {
     void closeWaitsForQueuedRecords() {
         cluster.createTopic("orders", 1);
         produce(FIRST, numbered(5));
-        CountDownLatch begun = new CountDownLatch(1);
+        CountDownLatch started = new CountDownLatch(1);
         CountDownLatch release = new CountDownLatch(1);
         List<Long> seen = new CopyOnWriteArrayList<>();
         Consumer consumer = consumer(FIRST);
         var running = inBackground(consumer, WorkerSettings.DEFAULT, record -> {
-            begun.countDown();
+            started.countDown();
             release.await();
             seen.add(record.offset());
         });
-        await(() -> begun.getCount() == 0 && consumer.position(FIRST).orElse(0) == 5);
+        await(() -> started.getCount() == 0 && consumer.position(FIRST).orElse(0) == 5);
         CompletableFuture<Void> closing = CompletableFuture.runAsync(consumer::close);
         assertThat(closing).isNotDone();
         release.countDown();

@@ -122,10 +122,10 @@ public final class FakeBroker {
         try {
             return NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), atPort))
                     .executor(executor)
-                    .addService(new Messages())
-                    .addService(new Clusters())
-                    .addService(new Groups())
-                    .addService(new Admins())
+                    .addService(new FakeMessageService())
+                    .addService(new FakeClusterService())
+                    .addService(new FakeGroupService())
+                    .addService(new FakeAdminService())
                     .maxInboundMessageSize(64 * 1024 * 1024)
                     .build()
                     .start();
@@ -134,7 +134,7 @@ public final class FakeBroker {
         }
     }
 
-    private static <T> void answer(StreamObserver<T> observer, Callable<T> work) {
+    private static <T> void respond(StreamObserver<T> observer, Callable<T> work) {
         try {
             T value = work.call();
             observer.onNext(value);
@@ -144,30 +144,30 @@ public final class FakeBroker {
         }
     }
 
-    private final class Messages extends MessageServiceGrpc.MessageServiceImplBase {
+    private final class FakeMessageService extends MessageServiceGrpc.MessageServiceImplBase {
         @Override
         public void initProducer(InitProducerRequest request, StreamObserver<InitProducerResponse> observer) {
-            answer(observer, cluster::initProducer);
+            respond(observer, cluster::initProducer);
         }
 
         @Override
         public StreamObserver<ProduceStreamRequest> produceStream(StreamObserver<ProduceStreamResponse> observer) {
-            return new ProduceRequests(observer);
+            return new ProduceStreamHandler(observer);
         }
 
         @Override
         public void fetch(FetchRequest request, StreamObserver<FetchResponse> observer) {
-            answer(observer, () -> cluster.fetch(id, request));
+            respond(observer, () -> cluster.fetch(id, request));
         }
 
         @Override
         public StreamObserver<FetchStreamRequest> fetchStream(StreamObserver<FetchStreamResponse> observer) {
-            return new FetchRequests(observer);
+            return new FetchStreamHandler(observer);
         }
 
         @Override
         public void listOffsets(ListOffsetsRequest request, StreamObserver<ListOffsetsResponse> observer) {
-            answer(observer, () -> {
+            respond(observer, () -> {
                 synchronized (cluster) {
                     FakePartition partition = cluster.leaderOf(id, request.getTopic(), request.getPartition());
                     ListOffsetsResponse.Builder response = ListOffsetsResponse.newBuilder()
@@ -186,120 +186,120 @@ public final class FakeBroker {
         }
     }
 
-    private final class Groups extends GroupServiceGrpc.GroupServiceImplBase {
+    private final class FakeGroupService extends GroupServiceGrpc.GroupServiceImplBase {
         @Override
         public void heartbeat(HeartbeatRequest request, StreamObserver<HeartbeatResponse> observer) {
-            answer(observer, () -> cluster.groups().heartbeat(request));
+            respond(observer, () -> cluster.groups().heartbeat(request));
         }
 
         @Override
         public void leaveGroup(LeaveGroupRequest request, StreamObserver<LeaveGroupResponse> observer) {
-            answer(observer, () -> cluster.groups().leave(request));
+            respond(observer, () -> cluster.groups().leave(request));
         }
 
         @Override
         public void commitOffsets(CommitOffsetsRequest request, StreamObserver<CommitOffsetsResponse> observer) {
-            answer(observer, () -> cluster.groups().commit(request));
+            respond(observer, () -> cluster.groups().commit(request));
         }
 
         @Override
         public void fetchOffsets(FetchOffsetsRequest request, StreamObserver<FetchOffsetsResponse> observer) {
-            answer(observer, () -> cluster.groups().fetchOffsets(request));
+            respond(observer, () -> cluster.groups().fetchOffsets(request));
         }
     }
 
     /** One produce stream. Requests are processed in order, and a blocking fault delays only its own request. */
-    private final class ProduceRequests extends StreamRequests<ProduceStreamRequest, ProduceStreamResponse> {
-        ProduceRequests(StreamObserver<ProduceStreamResponse> answers) {
-            super(answers);
+    private final class ProduceStreamHandler extends StreamHandler<ProduceStreamRequest, ProduceStreamResponse> {
+        ProduceStreamHandler(StreamObserver<ProduceStreamResponse> responses) {
+            super(responses);
         }
 
         @Override
-        void take(ProduceStreamRequest message) {
-            FakeCluster.Production production = cluster.produce(id, message.getRequest());
-            if (production.mayBlock()) {
-                executor.execute(() -> run(message, production));
+        void handle(ProduceStreamRequest message) {
+            FakeCluster.PendingProduce pending = cluster.produce(id, message.getRequest());
+            if (pending.mayBlock()) {
+                executor.execute(() -> run(message, pending));
             } else {
-                run(message, production);
+                run(message, pending);
             }
         }
 
-        private void run(ProduceStreamRequest message, FakeCluster.Production production) {
-            ProduceStreamResponse.Builder answer =
+        private void run(ProduceStreamRequest message, FakeCluster.PendingProduce pending) {
+            ProduceStreamResponse.Builder response =
                     ProduceStreamResponse.newBuilder().setCorrelationId(message.getCorrelationId());
-            answer(() -> answer.setResponse(production.run()).build(), error -> answer.setError(error)
+            respond(() -> response.setResponse(pending.run()).build(), error -> response.setError(error)
                     .build());
         }
     }
 
-    private final class FetchRequests extends StreamRequests<FetchStreamRequest, FetchStreamResponse> {
-        FetchRequests(StreamObserver<FetchStreamResponse> answers) {
-            super(answers);
+    private final class FetchStreamHandler extends StreamHandler<FetchStreamRequest, FetchStreamResponse> {
+        FetchStreamHandler(StreamObserver<FetchStreamResponse> responses) {
+            super(responses);
         }
 
         @Override
-        void take(FetchStreamRequest message) {
-            FetchStreamResponse.Builder answer =
+        void handle(FetchStreamRequest message) {
+            FetchStreamResponse.Builder response =
                     FetchStreamResponse.newBuilder().setCorrelationId(message.getCorrelationId());
-            executor.execute(() -> answer(
-                    () -> answer.setResponse(cluster.fetch(id, message.getRequest()))
+            executor.execute(() -> respond(
+                    () -> response.setResponse(cluster.fetch(id, message.getRequest()))
                             .build(),
-                    error -> answer.setError(error).build()));
+                    error -> response.setError(error).build()));
         }
     }
 
-    private abstract static class StreamRequests<M, A> implements StreamObserver<M> {
-        private final StreamObserver<A> answers;
+    private abstract static class StreamHandler<M, A> implements StreamObserver<M> {
+        private final StreamObserver<A> responses;
         private int open = 1;
 
-        StreamRequests(StreamObserver<A> answers) {
-            this.answers = answers;
+        StreamHandler(StreamObserver<A> responses) {
+            this.responses = responses;
         }
 
-        abstract void take(M message);
+        abstract void handle(M message);
 
         @Override
         public void onNext(M message) {
             synchronized (this) {
                 open++;
             }
-            take(message);
+            handle(message);
         }
 
-        void answer(Callable<A> work, Function<Error, A> failed) {
-            A answer;
+        void respond(Callable<A> work, Function<Error, A> failed) {
+            A response;
             try {
-                answer = work.call();
+                response = work.call();
             } catch (StatusRuntimeException e) {
-                Error error = FakeCluster.inStream(e);
+                Error error = FakeCluster.toStreamError(e);
                 if (error == null) {
                     fail(e); // not a broker error, so it breaks the stream
                     return;
                 }
-                answer = failed.apply(error);
+                response = failed.apply(error);
             } catch (Exception e) {
                 fail(e);
                 return;
             }
             synchronized (this) {
                 if (open > 0) {
-                    answers.onNext(answer);
+                    responses.onNext(response);
                 }
             }
-            oneLess();
+            finishOne();
         }
 
         private synchronized void fail(Throwable thrown) {
             if (open > 0) {
                 open = 0;
-                answers.onError(thrown);
+                responses.onError(thrown);
             }
         }
 
-        private synchronized void oneLess() {
+        private synchronized void finishOne() {
             open--;
             if (open == 0) {
-                answers.onCompleted();
+                responses.onCompleted();
             }
         }
 
@@ -312,27 +312,27 @@ public final class FakeBroker {
 
         @Override
         public void onCompleted() {
-            oneLess();
+            finishOne();
         }
     }
 
-    private final class Clusters extends ClusterServiceGrpc.ClusterServiceImplBase {
+    private final class FakeClusterService extends ClusterServiceGrpc.ClusterServiceImplBase {
         @Override
         public void getMetadata(GetMetadataRequest request, StreamObserver<GetMetadataResponse> observer) {
-            answer(observer, () -> cluster.metadata(id, request.getTopicsList()));
+            respond(observer, () -> cluster.metadata(id, request.getTopicsList()));
         }
 
         @Override
         public void getHealth(GetHealthRequest request, StreamObserver<GetHealthResponse> observer) {
-            answer(observer, () -> cluster.health(id));
+            respond(observer, () -> cluster.health(id));
         }
     }
 
-    private final class Admins extends AdminServiceGrpc.AdminServiceImplBase {
+    private final class FakeAdminService extends AdminServiceGrpc.AdminServiceImplBase {
         @Override
         public void createTopic(CreateTopicRequest request, StreamObserver<CreateTopicResponse> observer) {
-            answer(observer, () -> {
-                if (TopicName.problemWithCreating(request.getName()).isPresent()) {
+            respond(observer, () -> {
+                if (TopicName.validationErrorForCreate(request.getName()).isPresent()) {
                     throw FakeCluster.error(
                             Status.Code.INVALID_ARGUMENT,
                             ErrorReason.INVALID_TOPIC_NAME,
@@ -357,7 +357,7 @@ public final class FakeBroker {
         /** Simulates a lost response to the first drain request for each broker. */
         @Override
         public void drainBroker(DrainBrokerRequest request, StreamObserver<ReassignmentPlan> observer) {
-            answer(observer, () -> {
+            respond(observer, () -> {
                 if (cluster.drained.add(request.getBrokerId())) {
                     throw FakeCluster.error(Status.Code.UNAVAILABLE, ErrorReason.OUTCOME_UNKNOWN, null, Map.of());
                 }
@@ -367,7 +367,7 @@ public final class FakeBroker {
 
         @Override
         public void deleteTopic(DeleteTopicRequest request, StreamObserver<DeleteTopicResponse> observer) {
-            answer(observer, () -> {
+            respond(observer, () -> {
                 cluster.deleteTopic(request.getName());
                 return DeleteTopicResponse.getDefaultInstance();
             });
@@ -375,14 +375,14 @@ public final class FakeBroker {
 
         @Override
         public void listTopics(ListTopicsRequest request, StreamObserver<ListTopicsResponse> observer) {
-            answer(observer, () -> ListTopicsResponse.newBuilder()
+            respond(observer, () -> ListTopicsResponse.newBuilder()
                     .addAllTopics(cluster.topics())
                     .build());
         }
 
         @Override
         public void listBrokers(ListBrokersRequest request, StreamObserver<ListBrokersResponse> observer) {
-            answer(observer, () -> {
+            respond(observer, () -> {
                 ListBrokersResponse.Builder listed = ListBrokersResponse.newBuilder();
                 cluster.metadata(id, List.of()).getBrokersList().forEach(broker -> listed.addBrokersBuilder()
                         .setBroker(broker));
@@ -392,7 +392,7 @@ public final class FakeBroker {
 
         @Override
         public void describeTopic(DescribeTopicRequest request, StreamObserver<DescribeTopicResponse> observer) {
-            answer(observer, () -> {
+            respond(observer, () -> {
                 Topic topic = cluster.describe(request.getName());
                 DescribeTopicResponse.Builder described =
                         DescribeTopicResponse.newBuilder().setTopic(topic);

@@ -1,6 +1,6 @@
 package io.millrace.client;
 
-import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
+import static io.millrace.protocol.Idempotence.RETAINED_BATCHES;
 
 import com.google.protobuf.Any;
 import com.google.protobuf.ByteString;
@@ -70,7 +70,7 @@ public final class FakeCluster implements AutoCloseable {
     }
 
     /** A batch that an idempotent producer has written. */
-    private record Written(short epoch, int baseSequence, int recordCount, long baseOffset) {
+    private record WrittenBatch(short epoch, int baseSequence, int recordCount, long baseOffset) {
         int nextSequence() {
             return baseSequence + recordCount & Integer.MAX_VALUE;
         }
@@ -78,7 +78,7 @@ public final class FakeCluster implements AutoCloseable {
 
     static final class FakePartition {
         /** The most recent batches of each producer, oldest first. */
-        private final Map<Long, List<Written>> producers = new TreeMap<>();
+        private final Map<Long, List<WrittenBatch>> producers = new TreeMap<>();
 
         final ByteArrayOutputStream log = new ByteArrayOutputStream();
         final List<StoredRecord> records = new ArrayList<>();
@@ -103,10 +103,10 @@ public final class FakeCluster implements AutoCloseable {
     private final List<String> produceLog = new ArrayList<>();
     private final List<String> fetchLog = new ArrayList<>();
     private final List<String> metadataLog = new ArrayList<>();
-    private final FakeGroups groups = new FakeGroups(this::topics);
+    private final FakeGroupCoordinator groups = new FakeGroupCoordinator(this::topics);
     private long nextTopicId = 1;
-    private int producersMade;
-    private boolean refusesProducers;
+    private int producerIdsIssued;
+    private boolean rejectsInitProducer;
     private int requestBytesMax = Integer.MAX_VALUE;
     private boolean strictLeaders;
 
@@ -149,7 +149,7 @@ public final class FakeCluster implements AutoCloseable {
         notifyAll();
     }
 
-    FakeGroups groups() {
+    FakeGroupCoordinator groups() {
         return groups;
     }
 
@@ -179,20 +179,20 @@ public final class FakeCluster implements AutoCloseable {
     }
 
     /** Corrupts the last byte of the batch with the given base offset. */
-    synchronized void damage(String topic, int partition, long baseOffset) {
-        FakePartition damaged = topic(topic).partitions().get(partition);
-        byte[] log = damaged.log.toByteArray();
+    synchronized void corrupt(String topic, int partition, long baseOffset) {
+        FakePartition corrupted = topic(topic).partitions().get(partition);
+        byte[] log = corrupted.log.toByteArray();
         for (RecordBatch batch : RecordBatches.iterate(io.millrace.protocol.Bytes.wrap(log))) {
             if (batch.baseOffset() == baseOffset) {
                 log[batch.position() + batch.sizeInBytes() - 1] ^= 1;
             }
         }
-        damaged.log.reset();
-        damaged.log.writeBytes(log);
+        corrupted.log.reset();
+        corrupted.log.writeBytes(log);
     }
 
     /** Drops all batches from the given offset on. The offset must be the base offset of a batch. */
-    synchronized void loseFrom(String topic, int partition, long offset) {
+    synchronized void truncateFrom(String topic, int partition, long offset) {
         FakePartition cut = topic(topic).partitions().get(partition);
         byte[] log = cut.log.toByteArray();
         for (RecordBatch batch : RecordBatches.iterate(io.millrace.protocol.Bytes.wrap(log))) {
@@ -206,7 +206,7 @@ public final class FakeCluster implements AutoCloseable {
     }
 
     /** Advances the log start offset. */
-    public synchronized void trim(String topic, int partition, long startOffset) {
+    public synchronized void truncatePrefix(String topic, int partition, long startOffset) {
         topic(topic).partitions().get(partition).startOffset = startOffset;
     }
 
@@ -258,12 +258,12 @@ public final class FakeCluster implements AutoCloseable {
     }
 
     /** A produce request that was received and is not yet processed. */
-    final class Production {
+    final class PendingProduce {
         private final int broker;
         private final ProduceRequest request;
         private final @Nullable Fault fault;
 
-        private Production(int broker, ProduceRequest request, @Nullable Fault fault) {
+        private PendingProduce(int broker, ProduceRequest request, @Nullable Fault fault) {
             this.broker = broker;
             this.request = request;
             this.fault = fault;
@@ -278,13 +278,13 @@ public final class FakeCluster implements AutoCloseable {
         }
     }
 
-    synchronized Production produce(int broker, ProduceRequest request) {
+    synchronized PendingProduce produce(int broker, ProduceRequest request) {
         produceLog.add(broker + "<" + request.getTopic() + "-" + request.getPartition());
-        return new Production(broker, request, produceFaults.poll());
+        return new PendingProduce(broker, request, produceFaults.poll());
     }
 
     /** Converts an exception to an in-stream error, or returns null if it is not a broker error. */
-    static @Nullable Error inStream(StatusRuntimeException thrown) {
+    static @Nullable Error toStreamError(StatusRuntimeException thrown) {
         com.google.rpc.Status status = StatusProto.fromThrowable(thrown);
         if (status == null || status.getDetailsCount() == 0) {
             return null;
@@ -319,10 +319,10 @@ public final class FakeCluster implements AutoCloseable {
         }
         RecordBatch first = RecordBatch.at(io.millrace.protocol.Bytes.wrap(bytes), 0);
         String types = topic(request.getTopic()).settings().get(CompressionTypes.SETTING);
-        if (types != null && !CompressionTypes.of(types).allow(first.compression())) {
+        if (types != null && !CompressionTypes.of(types).allows(first.compression())) {
             throw error(Status.Code.INVALID_ARGUMENT, ErrorReason.COMPRESSION_NOT_ALLOWED, null, Map.of());
         }
-        Written original = checkSequence(partition, first);
+        WrittenBatch original = checkSequence(partition, first);
         if (original != null) {
             return ProduceResponse.newBuilder()
                     .setPartition(request.getPartition())
@@ -344,7 +344,7 @@ public final class FakeCluster implements AutoCloseable {
         partition.log.writeBytes(bytes);
         notifyAll();
         ProduceResponse.Builder response = ProduceResponse.newBuilder();
-        elsewhere(broker, partition).ifPresent(response::setLeader);
+        leaderHint(broker, partition).ifPresent(response::setLeader);
         return response.setPartition(request.getPartition())
                 .setBaseOffset(base)
                 .setRecordCount(count)
@@ -383,7 +383,7 @@ public final class FakeCluster implements AutoCloseable {
         }
         topic(request.getTopic());
         FetchResponse.Builder response = read(request, partition);
-        elsewhere(broker, partition).ifPresent(response::setLeader);
+        leaderHint(broker, partition).ifPresent(response::setLeader);
         return response.setTopicId(topicIdOf(partition)).build();
     }
 
@@ -395,7 +395,7 @@ public final class FakeCluster implements AutoCloseable {
                 .orElse(0);
     }
 
-    private static OptionalInt elsewhere(int broker, FakePartition partition) {
+    private static OptionalInt leaderHint(int broker, FakePartition partition) {
         Integer leader = partition.leader;
         return leader == null || leader == broker ? OptionalInt.empty() : OptionalInt.of(leader);
     }
@@ -430,78 +430,78 @@ public final class FakeCluster implements AutoCloseable {
     }
 
     /** Fails all further requests for a producer id. */
-    synchronized void refuseProducers() {
-        refusesProducers = true;
+    synchronized void rejectInitProducer() {
+        rejectsInitProducer = true;
     }
 
     synchronized InitProducerResponse initProducer() {
-        if (refusesProducers) {
+        if (rejectsInitProducer) {
             throw error(Status.Code.UNAVAILABLE, ErrorReason.CONTROLLER_UNAVAILABLE, null, Map.of());
         }
-        producersMade++;
+        producerIdsIssued++;
         return InitProducerResponse.newBuilder()
-                .setProducerId(1_000 + producersMade)
+                .setProducerId(1_000 + producerIdsIssued)
                 .build();
     }
 
-    public synchronized int producersMade() {
-        return producersMade;
+    public synchronized int producerIdsIssued() {
+        return producerIdsIssued;
     }
 
     /** Drops the partition's producer state, as if newer producers had evicted it. */
-    public synchronized void forgetProducers(String topic, int partition) {
+    public synchronized void evictProducers(String topic, int partition) {
         topic(topic).partitions().get(partition).producers.clear();
     }
 
     /**
      * Checks the sequence as a partition leader does. Returns the original batch for a duplicate, and otherwise null.
      */
-    private static @Nullable Written checkSequence(FakePartition partition, RecordBatch batch) {
+    private static @Nullable WrittenBatch checkSequence(FakePartition partition, RecordBatch batch) {
         if (!batch.hasProducer()) {
             return null;
         }
-        List<Written> known = partition.producers.getOrDefault(batch.producerId(), List.of());
-        boolean begins = batch.baseSequence() == 0;
-        if (known.isEmpty() && !begins) {
-            throw refused(ErrorReason.UNKNOWN_PRODUCER);
+        List<WrittenBatch> known = partition.producers.getOrDefault(batch.producerId(), List.of());
+        boolean isFirst = batch.baseSequence() == 0;
+        if (known.isEmpty() && !isFirst) {
+            throw rejected(ErrorReason.UNKNOWN_PRODUCER);
         }
-        List<Written> kept = new ArrayList<>();
+        List<WrittenBatch> kept = new ArrayList<>();
         if (!known.isEmpty()) {
-            Written last = known.get(known.size() - 1);
+            WrittenBatch last = known.get(known.size() - 1);
             if (batch.producerEpoch() < last.epoch()) {
-                throw refused(ErrorReason.PRODUCER_FENCED);
+                throw rejected(ErrorReason.PRODUCER_FENCED);
             }
             boolean sameEpoch = batch.producerEpoch() == last.epoch();
-            for (Written written : known) {
+            for (WrittenBatch written : known) {
                 if (sameEpoch
                         && batch.baseSequence() == written.baseSequence()
                         && batch.recordCount() == written.recordCount()) {
                     return written;
                 }
             }
-            if (sameEpoch ? batch.baseSequence() != last.nextSequence() : !begins) {
-                throw refused(ErrorReason.OUT_OF_ORDER_SEQUENCE);
+            if (sameEpoch ? batch.baseSequence() != last.nextSequence() : !isFirst) {
+                throw rejected(ErrorReason.OUT_OF_ORDER_SEQUENCE);
             }
             if (sameEpoch) {
-                kept.addAll(known.subList(Math.max(0, known.size() - REMEMBERED_BATCHES + 1), known.size()));
+                kept.addAll(known.subList(Math.max(0, known.size() - RETAINED_BATCHES + 1), known.size()));
             }
         }
-        kept.add(new Written(
+        kept.add(new WrittenBatch(
                 batch.producerEpoch(), batch.baseSequence(), batch.recordCount(), partition.records.size()));
         partition.producers.put(batch.producerId(), kept);
         return null;
     }
 
-    private static StatusRuntimeException refused(ErrorReason reason) {
+    private static StatusRuntimeException rejected(ErrorReason reason) {
         return error(Status.Code.FAILED_PRECONDITION, reason, null, Map.of());
     }
 
-    synchronized GetMetadataResponse metadata(int asked, List<String> names) {
-        metadataLog.add(asked + "<" + names);
-        GetMetadataResponse.Builder answer =
+    synchronized GetMetadataResponse metadata(int brokerId, List<String> names) {
+        metadataLog.add(brokerId + "<" + names);
+        GetMetadataResponse.Builder reply =
                 GetMetadataResponse.newBuilder().setClusterId("fake").setControllerId(1);
         for (FakeBroker broker : brokers.values()) {
-            answer.addBrokers(Broker.newBuilder()
+            reply.addBrokers(Broker.newBuilder()
                     .setId(broker.id())
                     .setHost(broker.address().host())
                     .setPort(broker.address().port())
@@ -511,23 +511,23 @@ public final class FakeCluster implements AutoCloseable {
                     .setAlive(broker.isRunning()));
         }
         for (String name : names.isEmpty() ? List.copyOf(topics.keySet()) : names) {
-            answer.addTopics(describe(name));
+            reply.addTopics(describe(name));
         }
-        return answer.build();
+        return reply.build();
     }
 
     /** Returns a broker's health report, which lists the brokers that are down. */
-    synchronized GetHealthResponse health(int asked) {
+    synchronized GetHealthResponse health(int brokerId) {
         List<Affected> down = brokers.values().stream()
                 .filter(broker -> !broker.isRunning())
                 .map(broker -> Affected.newBuilder()
                         .setSubject("broker " + broker.id())
                         .setDetail("cannot be reached")
-                        .setSinceMillis(1_000L * asked)
+                        .setSinceMillis(1_000L * brokerId)
                         .build())
                 .toList();
-        GetHealthResponse.Builder answer = GetHealthResponse.newBuilder()
-                .setBrokerId(asked)
+        GetHealthResponse.Builder reply = GetHealthResponse.newBuilder()
+                .setBrokerId(brokerId)
                 .setVersion("fake")
                 .setTimeMillis(System.currentTimeMillis())
                 .setLeaders(1)
@@ -535,16 +535,16 @@ public final class FakeCluster implements AutoCloseable {
                 .setLagEntriesMax(7)
                 .setDiskFreeBytes(3L << 30);
         if (!down.isEmpty()) {
-            answer.setStatus(GetHealthResponse.Status.WARNING)
+            reply.setStatus(GetHealthResponse.Status.WARNING)
                     .addProblems(Problem.newBuilder()
                             .setName("BROKER_DOWN")
                             .setSeverity(GetHealthResponse.Status.WARNING)
                             .setCount(down.size())
-                            .setSinceMillis(1_000L * asked)
+                            .setSinceMillis(1_000L * brokerId)
                             .setRemedy("Start it.")
                             .addAllAffected(down));
         }
-        return answer.build();
+        return reply.build();
     }
 
     synchronized List<Topic> topics() {

@@ -3,7 +3,7 @@ package io.millrace.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
@@ -11,7 +11,7 @@ import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.RebalanceListener;
-import io.millrace.client.consumer.ResetPolicy;
+import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.client.consumer.WorkerSettings;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -39,18 +39,18 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class GroupConsumerTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
-    private static final GroupSettings MANUAL = GroupSettings.of("workers").withAutoCommit(Duration.ZERO);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+    private static final GroupSettings MANUAL = GroupSettings.of("workers").withAutoCommitInterval(Duration.ZERO);
     private static final RebalanceListener FAILING = new RebalanceListener() {
         @Override
-        public void onRevoked(Set<TopicPartition> partitions) {
+        public void onPartitionsRevoked(Set<TopicPartition> partitions) {
             throw new IllegalStateException("application error");
         }
     };
 
     private final ClientFixture fixture = new ClientFixture();
     private final FakeCluster cluster = fixture.cluster;
-    private final List<String> heard = new CopyOnWriteArrayList<>();
+    private final List<String> events = new CopyOnWriteArrayList<>();
 
     @AfterEach
     void close() {
@@ -64,18 +64,18 @@ class GroupConsumerTest {
     private RebalanceListener listener(String name) {
         return new RebalanceListener() {
             @Override
-            public void onAssigned(Set<TopicPartition> partitions) {
-                heard.add(name + " + " + numbers(partitions));
+            public void onPartitionsAssigned(Set<TopicPartition> partitions) {
+                events.add(name + " + " + numbers(partitions));
             }
 
             @Override
-            public void onRevoked(Set<TopicPartition> partitions) {
-                heard.add(name + " - " + numbers(partitions));
+            public void onPartitionsRevoked(Set<TopicPartition> partitions) {
+                events.add(name + " - " + numbers(partitions));
             }
 
             @Override
-            public void onLost(Set<TopicPartition> partitions) {
-                heard.add(name + " lost " + numbers(partitions));
+            public void onPartitionsLost(Set<TopicPartition> partitions) {
+                events.add(name + " lost " + numbers(partitions));
             }
         };
     }
@@ -88,16 +88,16 @@ class GroupConsumerTest {
         try (Producer producer = fixture.client.newProducer()) {
             IntStream.range(0, records).forEach(i -> {
                 var unused = producer.send(
-                        ProducerRecord.of(topic, null, Bytes.utf8("v" + i)).toPartition(i % partitions));
+                        ProducerRecord.of(topic, null, Bytes.utf8("v" + i)).withPartition(i % partitions));
             });
         }
     }
 
     /** Polls the consumers in turn until the condition holds. */
     private static void pollUntil(BooleanSupplier condition, List<ConsumerRecord> into, Consumer... consumers) {
-        long giveUp = System.nanoTime() + PATIENCE.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).isLessThan(giveUp);
+            assertThat(System.nanoTime()).isLessThan(deadline);
             for (Consumer consumer : consumers) {
                 into.addAll(consumer.poll(Duration.ofMillis(1)));
             }
@@ -125,10 +125,10 @@ class GroupConsumerTest {
         second.subscribe(List.of("orders"), listener("second"));
         pollUntil(() -> second.assignment().size() == 2, records, first, second);
         assertThat(first.assignment()).hasSize(2).doesNotContainAnyElementsOf(second.assignment());
-        assertThat(heard).hasSize(3);
-        assertThat(heard.get(0)).isEqualTo("first + [0, 1, 2, 3]");
-        assertThat(heard.get(1)).isEqualTo("first - " + numbers(second.assignment()));
-        assertThat(heard.get(2)).isEqualTo("second + " + numbers(second.assignment()));
+        assertThat(events).hasSize(3);
+        assertThat(events.get(0)).isEqualTo("first + [0, 1, 2, 3]");
+        assertThat(events.get(1)).isEqualTo("first - " + numbers(second.assignment()));
+        assertThat(events.get(2)).isEqualTo("second + " + numbers(second.assignment()));
 
         produce("orders", 4, 40);
         pollUntil(() -> records.size() == 80, records, first, second);
@@ -190,14 +190,14 @@ class GroupConsumerTest {
         produce("orders", 1, 6);
         produce("orders", 1, 4);
         Consumer consumer = fixture.client.newConsumer(
-                ConsumerSettings.DEFAULT.withGroup(MANUAL).withReset(ResetPolicy.LATEST));
+                ConsumerSettings.DEFAULT.withGroup(MANUAL).withAutoOffsetReset(OffsetResetStrategy.LATEST));
         consumer.assign(partitions("orders", 0));
         consumer.seek(new TopicPartition("orders", 0), 0);
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 10, records, consumer);
         consumer.commitSync();
         consumer.commitSync(); // the earlier seek no longer permits a rewind after this
-        cluster.loseFrom("orders", 0, 6);
+        cluster.truncateFrom("orders", 0, 6);
         pollUntil(() -> consumer.position(new TopicPartition("orders", 0)).orElse(0) == 6, records, consumer);
         produce("orders", 1, 1);
         pollUntil(() -> records.size() == 11, records, consumer);
@@ -207,7 +207,7 @@ class GroupConsumerTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void deletedTopicIsRevokedWhileOtherTopicsContinue(boolean atOnce) {
+    void deletedTopicIsRevokedWhileOtherTopicsContinue(boolean immediately) {
         cluster.createTopic("orders", 1);
         cluster.createTopic("returns", 1);
         Consumer consumer = consumer(MANUAL);
@@ -217,14 +217,14 @@ class GroupConsumerTest {
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 2, records, consumer);
         cluster.deleteTopic("returns");
-        BooleanSupplier isTaken = () -> consumer.assignment().equals(partitions("orders", 0));
-        if (!atOnce) {
+        BooleanSupplier isRevoked = () -> consumer.assignment().equals(partitions("orders", 0));
+        if (!immediately) {
             int waits = fixture.timers.waits().size();
             // Fetches keep failing with UNKNOWN_TOPIC, unless a heartbeat revokes the partition first.
-            pollUntil(() -> isTaken.getAsBoolean() || fixture.timers.waits().size() > waits + 20, records, consumer);
+            pollUntil(() -> isRevoked.getAsBoolean() || fixture.timers.waits().size() > waits + 20, records, consumer);
         }
-        cluster.groups().look();
-        pollUntil(isTaken, records, consumer);
+        cluster.groups().onTopicsChanged();
+        pollUntil(isRevoked, records, consumer);
         produce("orders", 1, 1);
         pollUntil(() -> records.size() == 3, records, consumer);
     }
@@ -247,12 +247,12 @@ class GroupConsumerTest {
     @Test
     void failedRewindIsAppliedByTheNextCommit() {
         TopicPartition partition = new TopicPartition("orders", 0);
-        Consumer consumer = hasCommittedTenAndGoneBackToTwo();
-        cluster.groups().loseLeaders(Integer.MAX_VALUE);
+        Consumer consumer = consumerCommittedAtTenAndRewoundToTwo();
+        cluster.groups().failNextCommits(Integer.MAX_VALUE);
         List<Boolean> done = new CopyOnWriteArrayList<>();
         consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(3)), (offsets, failure) -> {
             done.add(failure == null);
-            cluster.groups().loseLeaders(0);
+            cluster.groups().failNextCommits(0);
         });
         consumer.commitAsync(
                 Map.of(partition, new OffsetAndMetadata(4)), (offsets, failure) -> done.add(failure == null));
@@ -264,8 +264,8 @@ class GroupConsumerTest {
     @Test
     void closeWaitsForPendingCommits() {
         TopicPartition partition = new TopicPartition("orders", 0);
-        Consumer consumer = hasCommittedTenAndGoneBackToTwo();
-        cluster.groups().loseLeaders(2);
+        Consumer consumer = consumerCommittedAtTenAndRewoundToTwo();
+        cluster.groups().failNextCommits(2);
         consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(3)), (offsets, failure) -> {});
         consumer.commitAsync(Map.of(partition, new OffsetAndMetadata(4)), (offsets, failure) -> {});
         Thread closing = new Thread(consumer::close);
@@ -313,7 +313,7 @@ class GroupConsumerTest {
     void closeCommitsHandledOffsetsOfManuallyAssignedPartitions() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 10);
-        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofDays(1)));
         consumer.assign(partitions("orders", 0));
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 10, records, consumer);
@@ -326,7 +326,7 @@ class GroupConsumerTest {
     private record Polled(Consumer consumer, List<ConsumerRecord> records) {}
 
     private Polled pollTen() {
-        return pollTen(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        return pollTen(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofDays(1)));
     }
 
     private Polled pollTen(GroupSettings group) {
@@ -338,13 +338,13 @@ class GroupConsumerTest {
         Consumer consumer = consumer(group);
         consumer.subscribe(List.of("orders"), new RebalanceListener() {
             @Override
-            public void onRevoked(Set<TopicPartition> partitions) {
-                if (group.autoCommit().isZero()) {
+            public void onPartitionsRevoked(Set<TopicPartition> partitions) {
+                if (group.autoCommitInterval().isZero()) {
                     consumer.commitSync();
                 }
             }
         });
-        List<ConsumerRecord> records = consumer.poll(PATIENCE);
+        List<ConsumerRecord> records = consumer.poll(TIMEOUT);
         assertThat(records.size()).isEqualTo(10);
         return new Polled(consumer, records);
     }
@@ -391,7 +391,7 @@ class GroupConsumerTest {
     void recordsPolledBeforeForEachCountAsHandled() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 10);
-        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofDays(1)));
         consumer.subscribe(List.of("orders"));
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 10, records, consumer);
@@ -425,8 +425,8 @@ class GroupConsumerTest {
 
     @Test
     void interruptedCloseStillLeavesTheGroup() throws InterruptedException {
-        Consumer consumer = hasCommittedTenAndGoneBackToTwo();
-        cluster.groups().loseLeaders(Integer.MAX_VALUE);
+        Consumer consumer = consumerCommittedAtTenAndRewoundToTwo();
+        cluster.groups().failNextCommits(Integer.MAX_VALUE);
         consumer.commitAsync(
                 Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3)), (offsets, failure) -> {});
         Thread closing = new Thread(() -> {
@@ -438,7 +438,7 @@ class GroupConsumerTest {
         pollUntil(() -> cluster.groups().members() == 0, new ArrayList<>());
     }
 
-    private Consumer hasCommittedTenAndGoneBackToTwo() {
+    private Consumer consumerCommittedAtTenAndRewoundToTwo() {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 10);
         Consumer consumer = consumer(MANUAL);
@@ -458,7 +458,7 @@ class GroupConsumerTest {
         Consumer consumer = consumer(MANUAL);
         consumer.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 4, records, consumer);
-        cluster.groups().loseLeaders(3);
+        cluster.groups().failNextCommits(3);
         CompletableFuture<Boolean> done = new CompletableFuture<>();
         consumer.commitAsync((offsets, failure) -> done.complete(failure == null));
         pollUntil(done::isDone, records, consumer);
@@ -472,10 +472,10 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 3);
         List<ConsumerRecord> records = new ArrayList<>();
-        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofSeconds(5)));
+        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofSeconds(5)));
         consumer.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 3, records, consumer);
-        fixture.timers.pass(Duration.ofSeconds(6));
+        fixture.timers.advance(Duration.ofSeconds(6));
         assertThat(cluster.groups().committed()).isEmpty();
         pollUntil(() -> cluster.groups().committed().contains("orders-0@3"), records, consumer);
     }
@@ -485,19 +485,19 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 2);
         List<ConsumerRecord> records = new ArrayList<>();
-        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofSeconds(5)));
+        Consumer consumer = consumer(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofSeconds(5)));
         consumer.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 2, records, consumer);
-        cluster.groups().loseLeader("orders", 1);
+        cluster.groups().failCommitsOf("orders", 1);
         fixture.timers.hold(); // any retry would wait forever
-        fixture.timers.pass(Duration.ofSeconds(6));
+        fixture.timers.advance(Duration.ofSeconds(6));
         pollUntil(() -> cluster.groups().committed().contains("orders-0@1"), records, consumer);
         produce("orders", 1, 1);
         pollUntil(() -> records.size() == 3, records, consumer);
         // The test cannot observe when the previous commit completes, so it keeps advancing the clock.
         pollUntil(
                 () -> {
-                    fixture.timers.pass(Duration.ofSeconds(6));
+                    fixture.timers.advance(Duration.ofSeconds(6));
                     return cluster.groups().committed().contains("orders-0@2");
                 },
                 records,
@@ -513,7 +513,7 @@ class GroupConsumerTest {
         Consumer first = consumer(MANUAL);
         first.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 20, records, first);
-        cluster.groups().loseLeaders(4); // the commit needs several attempts
+        cluster.groups().failNextCommits(4); // the commit needs several attempts
         CompletableFuture<Boolean> committed = new CompletableFuture<>();
         Consumer second = consumer(MANUAL);
         second.subscribe(List.of("orders"));
@@ -549,12 +549,12 @@ class GroupConsumerTest {
     void timedOutHeartbeatIsRetriedWithoutLongPolling() {
         cluster.createTopic("orders", 1);
         cluster.groups().setHeartbeatMillis(50);
-        try (MillraceClient impatient = fixture.client(Duration.ofMillis(100));
-                Consumer consumer = impatient.newConsumer(ConsumerSettings.DEFAULT.withGroup(MANUAL))) {
+        try (MillraceClient shortTimeoutClient = fixture.client(Duration.ofMillis(100));
+                Consumer consumer = shortTimeoutClient.newConsumer(ConsumerSettings.DEFAULT.withGroup(MANUAL))) {
             consumer.subscribe(List.of("orders"));
-            cluster.groups().swallowOne();
-            pollUntil(() -> cluster.groups().waitsMillisFromTheSwallowed().size() > 1, new ArrayList<>(), consumer);
-            assertThat(cluster.groups().waitsMillisFromTheSwallowed()).startsWith(50, 0);
+            cluster.groups().dropNextHeartbeat();
+            pollUntil(() -> cluster.groups().waitsMillisSinceDropped().size() > 1, new ArrayList<>(), consumer);
+            assertThat(cluster.groups().waitsMillisSinceDropped()).startsWith(50, 0);
         }
     }
 
@@ -563,7 +563,7 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
         List<ConsumerRecord> records = new ArrayList<>();
-        Consumer first = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        Consumer first = consumer(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofDays(1)));
         first.subscribe(List.of("orders"));
         pollUntil(() -> records.size() == 20, records, first);
         Consumer second = consumer(MANUAL);
@@ -581,16 +581,16 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
         List<ConsumerRecord> records = new ArrayList<>();
-        Consumer first = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        Consumer first = consumer(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofDays(1)));
         first.subscribe(List.of("orders"), listener("first"));
         pollUntil(() -> records.size() == 20, records, first);
         fixture.timers.hold(); // also blocks the retry of the commit
-        cluster.groups().loseLeaders(1);
+        cluster.groups().failNextCommits(1);
         assertThat(first.poll(Duration.ZERO)).isEmpty();
         Consumer second = consumer(MANUAL);
         second.subscribe(List.of("orders"));
         Thread reader = new Thread(() -> {
-            while (heard.size() < 2) {
+            while (events.size() < 2) {
                 records.addAll(first.poll(Duration.ZERO));
             }
         });
@@ -620,7 +620,7 @@ class GroupConsumerTest {
         produce("orders", 2, 20);
         CountDownLatch lastRecords = new CountDownLatch(2);
         CountDownLatch gate = new CountDownLatch(1);
-        Consumer first = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        Consumer first = consumer(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofDays(1)));
         first.subscribe(List.of("orders"));
         Thread reader = new Thread(() -> first.forEach(WorkerSettings.DEFAULT.withWorkers(2), record -> {
             if (record.offset() == 9) {
@@ -660,7 +660,7 @@ class GroupConsumerTest {
                 .containsExactly("orders", "orders", "returns", "returns");
         consumer.subscribe(List.of("returns"), listener("one"));
         pollUntil(() -> consumer.assignment().equals(partitions("returns", 0)), records, consumer);
-        assertThat(heard).containsExactly("one + [0]", "one + [0]", "one - [0]");
+        assertThat(events).containsExactly("one + [0]", "one + [0]", "one - [0]");
         consumer.unsubscribe();
         assertThat(cluster.groups().members()).isZero();
         consumer.assign(partitions("orders", 0));
@@ -695,7 +695,7 @@ class GroupConsumerTest {
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> consumer.assignment().equals(partitions("orders-eu", 0)), records, consumer);
         cluster.createTopic("orders-us", 1);
-        cluster.groups().look();
+        cluster.groups().onTopicsChanged();
         produce("orders-us", 1, 1);
         pollUntil(() -> records.size() == 1, records, consumer);
         assertThat(consumer.assignment()).hasSize(2);
@@ -712,8 +712,8 @@ class GroupConsumerTest {
         pollUntil(() -> records.size() == 5, records, consumer);
         consumer.commitSync(records.get(2));
         cluster.groups().expireAll();
-        pollUntil(() -> heard.size() == 3, records, consumer);
-        assertThat(heard).containsExactly("one + [0]", "one lost [0]", "one + [0]");
+        pollUntil(() -> events.size() == 3, records, consumer);
+        assertThat(events).containsExactly("one + [0]", "one lost [0]", "one + [0]");
         pollUntil(() -> records.size() == 7, records, consumer);
         assertThat(records.subList(5, 7).stream().map(ConsumerRecord::offset)).containsExactly(3L, 4L);
     }
@@ -724,13 +724,13 @@ class GroupConsumerTest {
      */
     @Test
     void expiredMemberCannotCommitUntilTheLossIsReported() {
-        Consumer frozen = hasCommittedTenAndGoneBackToTwo();
+        Consumer frozen = consumerCommittedAtTenAndRewoundToTwo();
         cluster.groups().expireAll();
         pollUntil(() -> cluster.groups().members() == 1, new ArrayList<>());
 
         assertThatThrownBy(() -> frozen.commitSync(Map.of(new TopicPartition("orders", 0), new OffsetAndMetadata(3))))
-                .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
-                        .isEqualTo(FailureReason.UNKNOWN_MEMBER));
+                .isInstanceOfSatisfying(MillraceException.class, rejected -> assertThat(rejected.errorCode())
+                        .isEqualTo(ErrorCode.UNKNOWN_MEMBER));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@10");
     }
 
@@ -739,11 +739,11 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(MANUAL);
         consumer.subscribe(List.of("orders"), listener("one"));
-        pollUntil(() -> heard.size() == 1, new ArrayList<>(), consumer);
+        pollUntil(() -> events.size() == 1, new ArrayList<>(), consumer);
         cluster.groups().expireAll();
         pollUntil(() -> cluster.groups().members() == 1, new ArrayList<>());
         consumer.close();
-        assertThat(heard).containsExactly("one + [0]", "one lost [0]");
+        assertThat(events).containsExactly("one + [0]", "one lost [0]");
     }
 
     /** Rule 3: other members may own its partitions by then. */
@@ -757,7 +757,7 @@ class GroupConsumerTest {
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 1, records, consumer);
         synchronized (cluster.groups()) { // blocks the coordinator
-            fixture.timers.pass(Duration.ofSeconds(31));
+            fixture.timers.advance(Duration.ofSeconds(31));
             assertThat(consumer.poll(Duration.ofMillis(20))).isEmpty();
         }
         consumer.subscribe(List.of("orders")); // triggers an immediate heartbeat
@@ -772,11 +772,11 @@ class GroupConsumerTest {
         consumer.subscribe(List.of("orders", "returns"), listener("one"));
         pollUntil(() -> consumer.assignment().size() == 2, new ArrayList<>(), consumer);
         synchronized (cluster.groups()) {
-            fixture.timers.pass(Duration.ofSeconds(31));
+            fixture.timers.advance(Duration.ofSeconds(31));
             consumer.subscribe(List.of("orders"), listener("one"));
         }
         pollUntil(() -> consumer.assignment().equals(partitions("orders", 0)), new ArrayList<>(), consumer);
-        assertThat(heard).last().isEqualTo("one lost [0]");
+        assertThat(events).last().isEqualTo("one lost [0]");
     }
 
     /** Tests rule 4 in {@code groups.proto}. */
@@ -784,16 +784,16 @@ class GroupConsumerTest {
     void slowWorkerLosesTheRevokedPartitionButKeepsTheOther() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 2);
-        CountDownLatch begun = new CountDownLatch(2);
+        CountDownLatch started = new CountDownLatch(2);
         CountDownLatch release = new CountDownLatch(1);
         Consumer first = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(10)));
         first.subscribe(List.of("orders"), listener("first"));
         CompletableFuture<Void> running =
                 CompletableFuture.runAsync(() -> first.forEach(WorkerSettings.DEFAULT.withWorkers(2), record -> {
-                    begun.countDown();
+                    started.countDown();
                     release.await();
                 }));
-        pollUntil(() -> begun.getCount() == 0, new ArrayList<>());
+        pollUntil(() -> started.getCount() == 0, new ArrayList<>());
         Consumer second = consumer(MANUAL);
         second.subscribe(List.of("orders"));
         pollUntil(() -> first.assignment().size() == 1, new ArrayList<>(), second);
@@ -803,13 +803,13 @@ class GroupConsumerTest {
                 () -> {
                     // counts as a poll, which the blocked workers do not
                     first.subscribe(List.of("orders"), listener("first"));
-                    fixture.timers.pass(Duration.ofSeconds(1));
-                    return heard.size() == 2;
+                    fixture.timers.advance(Duration.ofSeconds(1));
+                    return events.size() == 2;
                 },
                 new ArrayList<>(),
                 second);
         pollUntil(() -> second.assignment().size() == 1, new ArrayList<>(), second);
-        assertThat(heard).containsExactly("first + [0, 1]", "first lost " + numbers(second.assignment()));
+        assertThat(events).containsExactly("first + [0, 1]", "first lost " + numbers(second.assignment()));
         assertThat(first.assignment()).isEqualTo(kept);
         release.countDown();
         first.close();
@@ -821,17 +821,17 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 1);
         Consumer consumer = consumer(MANUAL);
         consumer.subscribe(List.of("orders"), listener("one"));
-        pollUntil(() -> heard.size() == 1, new ArrayList<>(), consumer);
+        pollUntil(() -> events.size() == 1, new ArrayList<>(), consumer);
 
         consumer.subscribe(Pattern.compile("(?=orders).*")); // RE2 has no lookahead.
-        assertThatThrownBy(() -> consumer.poll(PATIENCE))
-                .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
-                        .isEqualTo(FailureReason.INVALID_REQUEST));
+        assertThatThrownBy(() -> consumer.poll(TIMEOUT))
+                .isInstanceOfSatisfying(MillraceException.class, rejected -> assertThat(rejected.errorCode())
+                        .isEqualTo(ErrorCode.INVALID_REQUEST));
         produce("orders", 1, 1);
         List<ConsumerRecord> records = new ArrayList<>();
         pollUntil(() -> records.size() == 1, records, consumer);
         consumer.close();
-        assertThat(heard).containsExactly("one + [0]", "one - [0]");
+        assertThat(events).containsExactly("one + [0]", "one - [0]");
         assertThat(cluster.groups().log()).containsExactly("join", "leave");
     }
 
@@ -851,29 +851,29 @@ class GroupConsumerTest {
         Consumer stuck = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(5)));
         stuck.subscribe(List.of("orders"), listener("stuck"));
         pollUntil(() -> stuck.assignment().size() == 2, new ArrayList<>(), stuck);
-        fixture.timers.pass(Duration.ofSeconds(6));
+        fixture.timers.advance(Duration.ofSeconds(6));
         Consumer other = consumer(MANUAL);
         other.subscribe(List.of("orders")); // wakes the first member's heartbeat, which checks the poll interval
         pollUntil(() -> other.assignment().size() == 2, new ArrayList<>(), other);
         pollUntil(() -> stuck.assignment().size() == 1, new ArrayList<>(), other, stuck);
-        assertThat(heard.get(1)).isEqualTo("stuck lost [0, 1]");
+        assertThat(events.get(1)).isEqualTo("stuck lost [0, 1]");
     }
 
     /** Each new topic in the assignment shows that the polling thread is still running. */
     @Test
     void pollLongerThanMaxPollIntervalKeepsTheMembership() {
-        Consumer patient = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(5)));
-        patient.subscribe(Pattern.compile("orders-.*"));
+        Consumer longPolling = consumer(MANUAL.withMaxPollInterval(Duration.ofSeconds(5)));
+        longPolling.subscribe(Pattern.compile("orders-.*"));
         CompletableFuture<List<ConsumerRecord>> polled =
-                CompletableFuture.supplyAsync(() -> patient.poll(Duration.ofMinutes(1)));
+                CompletableFuture.supplyAsync(() -> longPolling.poll(Duration.ofMinutes(1)));
         for (int topics = 1; topics <= 4; topics++) {
             cluster.createTopic("orders-" + topics, 1);
-            cluster.groups().look();
+            cluster.groups().onTopicsChanged();
             int expected = topics;
-            pollUntil(() -> patient.assignment().size() == expected, new ArrayList<>());
-            fixture.timers.pass(Duration.ofSeconds(4));
+            pollUntil(() -> longPolling.assignment().size() == expected, new ArrayList<>());
+            fixture.timers.advance(Duration.ofSeconds(4));
         }
-        patient.wakeup();
+        longPolling.wakeup();
         assertThat(polled.join()).isEmpty();
         assertThat(cluster.groups().log()).containsExactly("join");
     }
@@ -898,9 +898,9 @@ class GroupConsumerTest {
         Consumer consumer = consumer(MANUAL.withInstanceId("till-3"));
         consumer.subscribe(List.of("orders"));
         for (int i = 0; i < 2; i++) {
-            assertThatThrownBy(() -> consumer.poll(PATIENCE))
-                    .isInstanceOfSatisfying(MillraceException.class, refused -> assertThat(refused.reason())
-                            .isEqualTo(FailureReason.INSTANCE_ID_IN_USE));
+            assertThatThrownBy(() -> consumer.poll(TIMEOUT))
+                    .isInstanceOfSatisfying(MillraceException.class, rejected -> assertThat(rejected.errorCode())
+                            .isEqualTo(ErrorCode.INSTANCE_ID_IN_USE));
         }
         cluster.groups().setInstanceInUse(false);
         pollUntil(() -> consumer.assignment().size() == 1, new ArrayList<>(), consumer);
@@ -912,7 +912,7 @@ class GroupConsumerTest {
         cluster.createTopic("orders", 1);
         produce("orders", 1, 3);
         Consumer consumer = fixture.client.newConsumer(
-                ConsumerSettings.DEFAULT.withGroup(MANUAL).withReset(ResetPolicy.LATEST));
+                ConsumerSettings.DEFAULT.withGroup(MANUAL).withAutoOffsetReset(OffsetResetStrategy.LATEST));
         consumer.subscribe(List.of("orders"));
         CompletableFuture<Void> running = CompletableFuture.runAsync(() -> consumer.forEach(record -> {}));
         pollUntil(
@@ -939,7 +939,7 @@ class GroupConsumerTest {
     void offsetFetchResponseFromAnEarlierAssignmentIsIgnored() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 20);
-        FakeGroups groups = cluster.groups();
+        FakeGroupCoordinator groups = cluster.groups();
         List<String> members = new CopyOnWriteArrayList<>();
         groups.holdOffsets(request -> {
             members.add(request.getMemberId());
@@ -968,7 +968,7 @@ class GroupConsumerTest {
         groups.held().get(1).release();
         pollUntil(() -> again.size() >= 3, again, first);
         assertThat(again.stream().map(ConsumerRecord::offset)).containsExactly(7L, 8L, 9L);
-        assertThat(again.get(0).partition()).isEqualTo(moved);
+        assertThat(again.get(0).topicPartition()).isEqualTo(moved);
     }
 
     private static int partitionsIn(FetchOffsetsRequest request) {
@@ -985,16 +985,16 @@ class GroupConsumerTest {
     void partitionIsReleasedOnlyWhenItsWorkersAreDone() {
         cluster.createTopic("orders", 2);
         produce("orders", 2, 2);
-        CountDownLatch begun = new CountDownLatch(2);
+        CountDownLatch started = new CountDownLatch(2);
         CountDownLatch release = new CountDownLatch(1);
-        Consumer first = consumer(GroupSettings.of("workers").withAutoCommit(Duration.ofDays(1)));
+        Consumer first = consumer(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofDays(1)));
         first.subscribe(List.of("orders"));
         WorkerSettings workers = WorkerSettings.DEFAULT.withWorkers(2);
         CompletableFuture<Void> running = CompletableFuture.runAsync(() -> first.forEach(workers, record -> {
-            begun.countDown();
+            started.countDown();
             release.await();
         }));
-        pollUntil(() -> begun.getCount() == 0, new ArrayList<>());
+        pollUntil(() -> started.getCount() == 0, new ArrayList<>());
         List<ConsumerRecord> records = new ArrayList<>();
         Consumer second = consumer(MANUAL);
         second.subscribe(List.of("orders"));
@@ -1013,9 +1013,9 @@ class GroupConsumerTest {
     @Test
     void invalidCombinationsOfCallsAreRejected() {
         cluster.createTopic("orders", 1);
-        Consumer alone = fixture.client.newConsumer();
-        assertThatThrownBy(() -> alone.subscribe(List.of("orders"))).isInstanceOf(IllegalStateException.class);
-        assertThatThrownBy(alone::commitSync).isInstanceOf(IllegalStateException.class);
+        Consumer withoutGroup = fixture.client.newConsumer();
+        assertThatThrownBy(() -> withoutGroup.subscribe(List.of("orders"))).isInstanceOf(IllegalStateException.class);
+        assertThatThrownBy(withoutGroup::commitSync).isInstanceOf(IllegalStateException.class);
         Consumer member = consumer(MANUAL);
         member.subscribe(List.of("orders"));
         assertThatThrownBy(() -> member.assign(partitions("orders", 0))).isInstanceOf(IllegalStateException.class);

@@ -4,14 +4,14 @@ import static io.millrace.client.ClientFixture.failureOf;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.Status;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.ProducerStats;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.v1.ErrorReason;
 import java.time.Duration;
@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Timeout;
 
 @Timeout(30)
 class IdempotentProducerTest {
-    private static final FakeCluster.Fault ANSWER_LOST = append -> {
+    private static final FakeCluster.Fault RESPONSE_LOST = append -> {
         append.run();
         throw Status.UNAVAILABLE.withDescription("connection reset").asRuntimeException();
     };
@@ -47,7 +47,7 @@ class IdempotentProducerTest {
     @Test
     void batchWithLostResponseIsWrittenOnce() {
         cluster.createTopic("orders", 1);
-        cluster.nextProduce(ANSWER_LOST, ANSWER_LOST);
+        cluster.nextProduce(RESPONSE_LOST, RESPONSE_LOST);
         Producer producer = fixture.client.newProducer();
 
         assertThat(producer.send(value("once")).join().offset()).isZero();
@@ -60,12 +60,12 @@ class IdempotentProducerTest {
     void sendToARemovedPartitionRefreshesThePartitionCount() {
         cluster.createTopic("orders", 8);
         Producer producer = fixture.client.newProducer();
-        producer.sendSync(value("before").toPartition(7));
+        producer.sendSync(value("before").withPartition(7));
         cluster.deleteTopic("orders");
         cluster.createTopic("orders", 1);
-        assertThat(ClientFixture.failureOf(producer.send(value("gone").toPartition(7)))
-                        .reason())
-                .isEqualTo(FailureReason.UNKNOWN_PARTITION);
+        assertThat(ClientFixture.failureOf(producer.send(value("gone").withPartition(7)))
+                        .errorCode())
+                .isEqualTo(ErrorCode.UNKNOWN_PARTITION);
         for (int i = 0; i < 20; i++) {
             ProducerRecord keyed = ProducerRecord.of("orders", Bytes.utf8("k" + i), Bytes.utf8("v"));
             assertThat(producer.sendSync(keyed).partition()).isZero();
@@ -75,19 +75,19 @@ class IdempotentProducerTest {
     @Test
     void recordsFailAtTheDeliveryTimeoutWithoutAProducerId() {
         cluster.createTopic("orders", 1);
-        cluster.refuseProducers();
+        cluster.rejectInitProducer();
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(1024).withDeliveryTimeout(Duration.ofSeconds(20)));
-        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         for (int i = 0; i < 5; i++) {
             sent.add(producer.send(value("x".repeat(900))));
         }
-        for (CompletableFuture<RecordPosition> each : sent) {
-            assertThat(ClientFixture.failureOf(each).reason().isRetriable()).isTrue();
+        for (CompletableFuture<RecordMetadata> each : sent) {
+            assertThat(ClientFixture.failureOf(each).errorCode().isRetriable()).isTrue();
         }
-        assertThat(ClientFixture.failureOf(sent.get(0)).reason())
+        assertThat(ClientFixture.failureOf(sent.get(0)).errorCode())
                 .as("the first record gets the underlying error")
-                .isNotEqualTo(FailureReason.REQUEST_TIMED_OUT);
+                .isNotEqualTo(ErrorCode.REQUEST_TIMED_OUT);
         assertThat(Duration.ofNanos(fixture.timers.nanoTime())).isLessThan(Duration.ofSeconds(25));
     }
 
@@ -98,7 +98,7 @@ class IdempotentProducerTest {
         for (int i = 0; i < 60; i++) {
             cluster.nextProduce(
                     switch (random.nextInt(3)) {
-                        case 0 -> ANSWER_LOST;
+                        case 0 -> RESPONSE_LOST;
                         case 1 -> REQUEST_LOST;
                         default -> FakeCluster.Append::run;
                     });
@@ -108,9 +108,9 @@ class IdempotentProducerTest {
                 .withCompression(BatchCompression.LZ4)
                 // the back-offs of other batches also advance the virtual clock
                 .withDeliveryTimeout(Duration.ofHours(1)));
-        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         for (int i = 0; i < 3_000; i++) {
-            sent.add(producer.send(value(Integer.toString(i)).toPartition(i % 3)));
+            sent.add(producer.send(value(Integer.toString(i)).withPartition(i % 3)));
         }
         producer.flush();
 
@@ -124,7 +124,7 @@ class IdempotentProducerTest {
                             .mapToObj(i -> Integer.toString(3 * i + first))
                             .toList());
         }
-        assertThat(cluster.producersMade()).isEqualTo(1);
+        assertThat(cluster.producerIdsIssued()).isEqualTo(1);
         assertThat(producer.stats().batchesPossiblyDuplicated()).isZero();
         assertThat(producer.stats().batchesRetried()).isPositive();
     }
@@ -134,9 +134,9 @@ class IdempotentProducerTest {
         cluster.createTopic("orders", 1);
         cluster.limitRequestsTo(300);
         HeldProduce held = new HeldProduce(); // the other records accumulate meanwhile
-        cluster.nextProduce(held, FakeCluster.Append::run, ANSWER_LOST);
+        cluster.nextProduce(held, FakeCluster.Append::run, RESPONSE_LOST);
         Producer producer = fixture.client.newProducer();
-        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         for (int i = 0; i < 50; i++) {
             sent.add(producer.send(value(Integer.toString(i))));
             held.awaitArrival();
@@ -159,13 +159,13 @@ class IdempotentProducerTest {
             late.add(append);
             throw Status.UNAVAILABLE.withDescription("connection reset").asRuntimeException();
         });
-        cluster.nextProduce(refusing(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST));
+        cluster.nextProduce(rejecting(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST));
         Producer producer = fixture.client.newProducer();
         MillraceException failure = failureOf(producer.send(value("given up")));
         assertThat(failure.isOutcomeUnknown()).isTrue();
 
         assertThat(producer.send(value("next")).join().offset()).isZero();
-        assertThat(catchRefusal(late.get(0))).contains(ErrorReason.PRODUCER_FENCED.name());
+        assertThat(catchRejection(late.get(0))).contains(ErrorReason.PRODUCER_FENCED.name());
         assertThat(cluster.values("orders", 0)).containsExactly("next");
     }
 
@@ -174,8 +174,8 @@ class IdempotentProducerTest {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
-        cluster.nextProduce(refusing(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH));
-        assertThat(failureOf(producer.send(value("bad"))).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
+        cluster.nextProduce(rejecting(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH));
+        assertThat(failureOf(producer.send(value("bad"))).errorCode()).isEqualTo(ErrorCode.CORRUPT_BATCH);
         producer.send(value("2")).join();
 
         assertThat(cluster.values("orders", 0)).containsExactly("1", "2");
@@ -186,7 +186,7 @@ class IdempotentProducerTest {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
-        cluster.forgetProducers("orders", 0);
+        cluster.evictProducers("orders", 0);
 
         assertThat(producer.send(value("2")).join().offset()).isEqualTo(1);
         assertThat(producer.send(value("3")).join().offset()).isEqualTo(2);
@@ -211,12 +211,12 @@ class IdempotentProducerTest {
         producer.send(value("1")).join();
         cluster.nextProduce(append -> {
             append.run();
-            cluster.forgetProducers("orders", 0);
+            cluster.evictProducers("orders", 0);
             throw Status.UNAVAILABLE.withDescription("connection reset").asRuntimeException();
         });
         MillraceException failure = failureOf(producer.send(value("2")));
 
-        assertThat(failure.reason()).isEqualTo(FailureReason.UNKNOWN_PRODUCER);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.UNKNOWN_PRODUCER);
         assertThat(failure.isOutcomeUnknown()).isTrue();
         producer.send(value("3")).join();
         assertThat(cluster.values("orders", 0)).containsExactly("1", "2", "3");
@@ -227,8 +227,8 @@ class IdempotentProducerTest {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
         producer.send(value("1")).join();
-        cluster.nextProduce(refusing(Status.Code.FAILED_PRECONDITION, ErrorReason.OUT_OF_ORDER_SEQUENCE));
-        assertThat(failureOf(producer.send(value("2"))).reason()).isEqualTo(FailureReason.OUT_OF_ORDER_SEQUENCE);
+        cluster.nextProduce(rejecting(Status.Code.FAILED_PRECONDITION, ErrorReason.OUT_OF_ORDER_SEQUENCE));
+        assertThat(failureOf(producer.send(value("2"))).errorCode()).isEqualTo(ErrorCode.OUT_OF_ORDER_SEQUENCE);
         producer.send(value("3")).join();
 
         assertThat(cluster.values("orders", 0)).containsExactly("1", "3");
@@ -238,25 +238,25 @@ class IdempotentProducerTest {
     void fencedProducerContinuesWithANewId() {
         cluster.createTopic("orders", 2);
         Producer producer = fixture.client.newProducer();
-        producer.send(value("elsewhere").toPartition(1)).join();
-        producer.send(value("1").toPartition(0)).join();
-        cluster.nextProduce(refusing(Status.Code.FAILED_PRECONDITION, ErrorReason.PRODUCER_FENCED));
+        producer.send(value("elsewhere").withPartition(1)).join();
+        producer.send(value("1").withPartition(0)).join();
+        cluster.nextProduce(rejecting(Status.Code.FAILED_PRECONDITION, ErrorReason.PRODUCER_FENCED));
 
-        assertThat(producer.send(value("2").toPartition(0)).join().offset()).isEqualTo(1);
-        producer.send(value("3").toPartition(0)).join();
-        producer.send(value("elsewhere").toPartition(1)).join();
+        assertThat(producer.send(value("2").withPartition(0)).join().offset()).isEqualTo(1);
+        producer.send(value("3").withPartition(0)).join();
+        producer.send(value("elsewhere").withPartition(1)).join();
         assertThat(cluster.values("orders", 0)).containsExactly("1", "2", "3");
-        assertThat(cluster.producersMade()).isEqualTo(2);
+        assertThat(cluster.producerIdsIssued()).isEqualTo(2);
     }
 
     @Test
     void possiblyWrittenBatchIsNotResentAfterFencing() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
-        cluster.nextProduce(ANSWER_LOST, refusing(Status.Code.FAILED_PRECONDITION, ErrorReason.PRODUCER_FENCED));
+        cluster.nextProduce(RESPONSE_LOST, rejecting(Status.Code.FAILED_PRECONDITION, ErrorReason.PRODUCER_FENCED));
         MillraceException failure = failureOf(producer.send(value("1")));
 
-        assertThat(failure.reason()).isEqualTo(FailureReason.PRODUCER_FENCED);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.PRODUCER_FENCED);
         assertThat(failure.isOutcomeUnknown()).isTrue();
         producer.send(value("2")).join();
         assertThat(cluster.values("orders", 0)).containsExactly("1", "2");
@@ -276,7 +276,7 @@ class IdempotentProducerTest {
         });
         List<String> values =
                 IntStream.range(0, 8).mapToObj(i -> i + "x".repeat(600)).toList(); // one record per batch
-        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         sent.add(producer.send(value(values.get(0))));
         arrived.await();
         for (int i = 0; i < 4; i++) {
@@ -317,29 +317,29 @@ class IdempotentProducerTest {
                 othersArrived.await(); // delay the rejections, which would stop further sends
             }
         };
-        String filling = "x".repeat(600); // one record per batch
+        String padding = "x".repeat(600); // one record per batch
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
-        CompletableFuture<RecordPosition> bad = producer.send(value("bad"));
+        CompletableFuture<RecordMetadata> bad = producer.send(value("bad"));
         arrived.await();
         cluster.nextProduce(arrives, arrives);
-        CompletableFuture<RecordPosition> second = producer.send(value("2" + filling));
-        CompletableFuture<RecordPosition> third = producer.send(value("3" + filling));
-        CompletableFuture<RecordPosition> fourth = producer.send(value("4" + filling));
+        CompletableFuture<RecordMetadata> second = producer.send(value("2" + padding));
+        CompletableFuture<RecordMetadata> third = producer.send(value("3" + padding));
+        CompletableFuture<RecordMetadata> fourth = producer.send(value("4" + padding));
 
-        assertThat(failureOf(bad).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
+        assertThat(failureOf(bad).errorCode()).isEqualTo(ErrorCode.CORRUPT_BATCH);
         assertThat(second.join().offset()).isZero();
         assertThat(third.join().offset()).isEqualTo(1);
         assertThat(fourth.join().offset()).isEqualTo(2);
-        assertThat(cluster.values("orders", 0)).containsExactly("2" + filling, "3" + filling, "4" + filling);
+        assertThat(cluster.values("orders", 0)).containsExactly("2" + padding, "3" + padding, "4" + padding);
     }
 
-    private static FakeCluster.Fault refusing(Status.Code code, ErrorReason reason) {
+    private static FakeCluster.Fault rejecting(Status.Code code, ErrorReason reason) {
         return append -> {
             throw FakeCluster.error(code, reason, null, Map.of());
         };
     }
 
-    private static String catchRefusal(FakeCluster.Append append) {
+    private static String catchRejection(FakeCluster.Append append) {
         try {
             return "written: " + append.run();
         } catch (io.grpc.StatusRuntimeException e) {

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import io.millrace.client.admin.Admin;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.FetchedRecords;
@@ -51,7 +51,7 @@ class MillraceClientTest {
         cluster.createTopic("orders", 1);
         write("orders", 3);
         MillraceException failure = failureOf(fixture.client.reader("orders", 0).fetch(4));
-        assertThat(failure.reason()).isEqualTo(FailureReason.OFFSET_OUT_OF_RANGE);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.OFFSET_OUT_OF_RANGE);
         assertThat(failure.metadata()).containsEntry("earliest_offset", "0").containsEntry("latest_offset", "3");
     }
 
@@ -90,7 +90,7 @@ class MillraceClientTest {
         cluster.close();
         MillraceException failure = catchThrowableOfType(
                 MillraceException.class, () -> fixture.client.admin().describeCluster());
-        assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONNECTION_FAILED);
         assertThat(failure.isOutcomeUnknown()).isFalse();
         assertThat(failure.getMessage()).contains("127.0.0.1").contains("attempts");
         assertThat(fixture.timers.nanoTime())
@@ -148,7 +148,7 @@ class MillraceClientTest {
         cluster.close();
         MillraceException failure = catchThrowableOfType(
                 MillraceException.class, () -> fixture.client.admin().describeCluster());
-        assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONNECTION_FAILED);
         assertThat(fixture.timers.nanoTime())
                 .isGreaterThan(Duration.ofSeconds(29).toNanos());
     }
@@ -157,13 +157,13 @@ class MillraceClientTest {
     void expiredMetadataIsRefreshedWhileInUse() {
         cluster.createTopic("orders", 1);
         write("orders", 1);
-        int asked = cluster.metadataLog().size();
-        fixture.timers.pass(Duration.ofSeconds(11));
+        int requestsBefore = cluster.metadataLog().size();
+        fixture.timers.advance(Duration.ofSeconds(11));
         cluster.moveLeader("orders", 0, 2);
         while (!cluster.produceLog().get(cluster.produceLog().size() - 1).equals("2<orders-0")) {
             write("orders", 1);
         }
-        assertThat(cluster.metadataLog()).hasSizeGreaterThan(asked);
+        assertThat(cluster.metadataLog()).hasSizeGreaterThan(requestsBefore);
     }
 
     @Test
@@ -180,7 +180,7 @@ class MillraceClientTest {
 
     @Test
     void drainIsRetriedAfterALostResponse() {
-        assertThat(fixture.client.admin().drainBroker(2, false).moves()).isEmpty();
+        assertThat(fixture.client.admin().drainBroker(2, false).reassignments()).isEmpty();
         assertThat(cluster.drained).containsExactly(2);
     }
 
@@ -188,7 +188,7 @@ class MillraceClientTest {
     void rejectedAdminRequestReportsItsErrorCode() {
         MillraceException failure = catchThrowableOfType(
                 MillraceException.class, () -> fixture.client.admin().createTopic("a/b", 1, 3));
-        assertThat(failure.reason()).isEqualTo(FailureReason.INVALID_TOPIC_NAME);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.INVALID_TOPIC_NAME);
         assertThat(failure.isRetriable()).isFalse();
     }
 
@@ -200,7 +200,7 @@ class MillraceClientTest {
         var waiting = fixture.client.reader("orders", 0).offsets();
         fixture.client.partitions("orders");
         fixture.client.close();
-        assertThat(failureOf(waiting).reason()).isEqualTo(FailureReason.CLOSED);
+        assertThat(failureOf(waiting).errorCode()).isEqualTo(ErrorCode.CLOSED);
     }
 
     @Test
@@ -212,10 +212,10 @@ class MillraceClientTest {
         held.awaitArrival();
         Thread.currentThread().interrupt();
         assertThatThrownBy(fixture.client::close)
-                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.reason())
-                        .isEqualTo(FailureReason.INTERRUPTED));
+                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.errorCode())
+                        .isEqualTo(ErrorCode.INTERRUPTED));
         assertThat(Thread.interrupted()).isTrue();
-        assertThat(failureOf(sent).reason()).isEqualTo(FailureReason.CLOSED);
+        assertThat(failureOf(sent).errorCode()).isEqualTo(ErrorCode.CLOSED);
         assertThat(failureOf(sent).isOutcomeUnknown()).isTrue();
         held.release();
     }

@@ -7,15 +7,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.grpc.Status;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.producer.PartitionChooser;
+import io.millrace.client.producer.Partitioner;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerHooks;
 import io.millrace.client.producer.ProducerInterceptor;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Header;
@@ -49,19 +49,19 @@ class ProducerApiTest {
         cluster.createTopic("orders", 2);
         cluster.limitRequestsTo(2_000);
         List<ProducerRecord> records = new ArrayList<>();
-        IntStream.range(0, 20).forEach(i -> records.add(value("v" + i).toPartition(i % 2)));
-        records.set(7, value("x".repeat(5_000)).toPartition(1));
-        records.set(8, value("nowhere").toPartition(9));
+        IntStream.range(0, 20).forEach(i -> records.add(value("v" + i).withPartition(i % 2)));
+        records.set(7, value("x".repeat(5_000)).withPartition(1));
+        records.set(8, value("nowhere").withPartition(9));
         long now = fixture.timers.currentTimeMillis();
         List<SendResult> results =
                 fixture.client.newProducer().sendBatch(records).join();
 
         assertThat(results).hasSize(20);
-        assertThat(((SendResult.Failed) results.get(7)).failure().reason()).isEqualTo(FailureReason.MESSAGE_TOO_LARGE);
-        assertThat(((SendResult.Failed) results.get(8)).failure().reason()).isEqualTo(FailureReason.UNKNOWN_PARTITION);
+        assertThat(((SendResult.Failed) results.get(7)).exception().errorCode()).isEqualTo(ErrorCode.MESSAGE_TOO_LARGE);
+        assertThat(((SendResult.Failed) results.get(8)).exception().errorCode()).isEqualTo(ErrorCode.UNKNOWN_PARTITION);
         assertThat(results).filteredOn(SendResult.Written.class::isInstance).hasSize(18);
-        assertThat(((SendResult.Written) results.get(19)).position())
-                .isEqualTo(new RecordPosition("orders", 1, 8, now));
+        assertThat(((SendResult.Written) results.get(19)).metadata())
+                .isEqualTo(new RecordMetadata("orders", 1, 8, now));
         assertThat(cluster.values("orders", 0))
                 .containsExactly("v0", "v2", "v4", "v6", "v10", "v12", "v14", "v16", "v18");
     }
@@ -97,13 +97,13 @@ class ProducerApiTest {
     @Test
     void callbackReceivesSuccessAndFailure() {
         cluster.createTopic("orders", 1);
-        CompletableFuture<RecordPosition> heard = new CompletableFuture<>();
+        CompletableFuture<RecordMetadata> acknowledged = new CompletableFuture<>();
         CompletableFuture<MillraceException> failed = new CompletableFuture<>();
         Producer producer = fixture.client.newProducer();
-        producer.send(value("1"), (position, failure) -> heard.complete(position));
-        assertThat(heard.join().offset()).isZero();
-        producer.send(value("2").toPartition(5), (position, failure) -> failed.complete(failure));
-        assertThat(failed.join().reason()).isEqualTo(FailureReason.UNKNOWN_PARTITION);
+        producer.send(value("1"), (metadata, failure) -> acknowledged.complete(metadata));
+        assertThat(acknowledged.join().offset()).isZero();
+        producer.send(value("2").withPartition(5), (metadata, failure) -> failed.complete(failure));
+        assertThat(failed.join().errorCode()).isEqualTo(ErrorCode.UNKNOWN_PARTITION);
     }
 
     @Test
@@ -115,10 +115,10 @@ class ProducerApiTest {
         try {
             Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
             fixture.timers.hold();
-            producer.send(value("1"), (position, failure) -> {
+            producer.send(value("1"), (metadata, failure) -> {
                 throw new IllegalStateException("application error");
             });
-            CompletableFuture<RecordPosition> inTheSameBatch = producer.send(value("2"));
+            CompletableFuture<RecordMetadata> inTheSameBatch = producer.send(value("2"));
             producer.flush();
 
             assertThat(inTheSameBatch.join().offset()).isOne();
@@ -137,7 +137,7 @@ class ProducerApiTest {
                 List.of(producer::flush, producer::close, fixture.client::close, () -> producer.sendSync(value("2")));
         for (Runnable wait : waits) {
             CompletableFuture<Throwable> thrown = new CompletableFuture<>();
-            producer.send(value("1"), (position, failure) -> thrown.complete(catchThrowable(wait::run)));
+            producer.send(value("1"), (metadata, failure) -> thrown.complete(catchThrowable(wait::run)));
             assertThat(thrown.join()).isInstanceOf(IllegalStateException.class);
         }
         assertThat(producer.sendSync(value("3")).offset()).isEqualTo(4);
@@ -149,9 +149,9 @@ class ProducerApiTest {
         Producer producer = fixture.client.newProducer();
 
         assertThat(producer.sendSync(value("1")).offset()).isZero();
-        assertThatThrownBy(() -> producer.sendSync(value("2").toPartition(5)))
-                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.reason())
-                        .isEqualTo(FailureReason.UNKNOWN_PARTITION));
+        assertThatThrownBy(() -> producer.sendSync(value("2").withPartition(5)))
+                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.errorCode())
+                        .isEqualTo(ErrorCode.UNKNOWN_PARTITION));
     }
 
     @Test
@@ -159,7 +159,7 @@ class ProducerApiTest {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
         fixture.timers.hold();
-        CompletableFuture<RecordPosition> sent = producer.send(value("1"));
+        CompletableFuture<RecordMetadata> sent = producer.send(value("1"));
 
         assertThat(producer.close(Duration.ofSeconds(20))).isTrue();
         assertThat(sent.join().offset()).isZero();
@@ -171,14 +171,14 @@ class ProducerApiTest {
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
         Producer producer = fixture.client.newProducer();
-        CompletableFuture<RecordPosition> underWay = producer.send(value("1"));
+        CompletableFuture<RecordMetadata> inFlight = producer.send(value("1"));
         held.awaitArrival();
-        CompletableFuture<RecordPosition> waiting = producer.send(value("2"));
+        CompletableFuture<RecordMetadata> waiting = producer.send(value("2"));
 
         assertThat(producer.close(Duration.ZERO)).isFalse();
-        assertThat(failureOf(underWay).reason()).isEqualTo(FailureReason.CLOSED);
-        assertThat(failureOf(underWay).isOutcomeUnknown()).isTrue();
-        assertThat(failureOf(waiting).reason()).isEqualTo(FailureReason.CLOSED);
+        assertThat(failureOf(inFlight).errorCode()).isEqualTo(ErrorCode.CLOSED);
+        assertThat(failureOf(inFlight).isOutcomeUnknown()).isTrue();
+        assertThat(failureOf(waiting).errorCode()).isEqualTo(ErrorCode.CLOSED);
         assertThat(failureOf(waiting).isOutcomeUnknown()).isFalse();
         held.release();
         producer.flush();
@@ -188,19 +188,19 @@ class ProducerApiTest {
     @Test
     void partitionerAppliesOnlyToRecordsWithoutAPartition() {
         cluster.createTopic("orders", 3);
-        PartitionChooser last = (record, partitions) -> partitions - 1;
+        Partitioner last = (record, partitions) -> partitions - 1;
         Producer producer =
-                fixture.client.newProducer(ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser(last)));
+                fixture.client.newProducer(ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withPartitioner(last)));
 
         assertThat(producer.sendSync(value("1")).partition()).isEqualTo(2);
-        assertThat(producer.sendSync(value("2").toPartition(0)).partition()).isZero();
+        assertThat(producer.sendSync(value("2").withPartition(0)).partition()).isZero();
     }
 
     @Test
     void sendThrowsIfThePartitionerReturnsAnInvalidPartition() {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer(
-                ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser((record, partitions) -> -1)));
+                ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withPartitioner((record, partitions) -> -1)));
 
         assertThatIllegalStateException()
                 .isThrownBy(() -> producer.send(value("1")))
@@ -211,11 +211,11 @@ class ProducerApiTest {
     void failingPartitionerSeesNewPartitionsAfterMetadataRefresh() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(
-                ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withChooser((record, partitions) -> 2)));
+                ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withPartitioner((record, partitions) -> 2)));
         assertThatIllegalStateException().isThrownBy(() -> producer.send(value("1")));
         cluster.deleteTopic("orders");
         cluster.createTopic("orders", 3);
-        fixture.timers.pass(Duration.ofMinutes(1));
+        fixture.timers.advance(Duration.ofMinutes(1));
 
         // the metadata is refreshed in the background
         while (catchThrowable(() -> producer.sendSync(value("1"))) != null) {
@@ -230,22 +230,22 @@ class ProducerApiTest {
         ConcurrentLinkedQueue<String> seen = new ConcurrentLinkedQueue<>();
         ProducerInterceptor tracing = new ProducerInterceptor() {
             @Override
-            public ProducerRecord beforeSend(ProducerRecord record) {
+            public ProducerRecord onSend(ProducerRecord record) {
                 return record.withHeader("trace", Bytes.utf8("4bf92f35"));
             }
 
             @Override
-            public void afterSend(
-                    ProducerRecord record, @Nullable RecordPosition position, @Nullable MillraceException failure) {
+            public void onAcknowledgement(
+                    ProducerRecord record, @Nullable RecordMetadata metadata, @Nullable MillraceException failure) {
                 seen.add(record.headers().size()
-                        + (position == null ? "" : " at " + position.offset())
-                        + (failure == null ? "" : " " + failure.reason()));
+                        + (metadata == null ? "" : " at " + metadata.offset())
+                        + (failure == null ? "" : " " + failure.errorCode()));
                 throw new IllegalStateException("must not affect the send");
             }
         };
         ProducerInterceptor second = new ProducerInterceptor() {
             @Override
-            public ProducerRecord beforeSend(ProducerRecord record) {
+            public ProducerRecord onSend(ProducerRecord record) {
                 return record.withHeader("second", null);
             }
         };

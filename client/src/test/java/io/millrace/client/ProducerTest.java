@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.grpc.Status;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.producer.CodecSelection;
 import io.millrace.client.producer.BatchCompression;
@@ -16,11 +16,11 @@ import io.millrace.client.producer.ProducerInterceptor;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.ProducerStats;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FlushPolicy;
-import io.millrace.protocol.Partitioner;
+import io.millrace.protocol.KeyPartitioner;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.Header;
 import io.millrace.protocol.record.StoredRecord;
@@ -43,7 +43,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(30)
 class ProducerTest {
     /** The way Kafka users commonly express an infinite timeout. */
-    private static final Duration FOR_EVER = Duration.ofMillis(Long.MAX_VALUE);
+    private static final Duration FOREVER = Duration.ofMillis(Long.MAX_VALUE);
 
     private final ClientFixture fixture = new ClientFixture();
     private final FakeCluster cluster = fixture.cluster;
@@ -58,8 +58,8 @@ class ProducerTest {
         cluster.createTopic("orders", 1);
         cluster.createTopic("logs", 1, Map.of("flush.policy", "os"));
         Producer producer = fixture.client.newProducer();
-        assertThat(producer.sendSync(value("orders", "x")).flush()).isEqualTo(FlushPolicy.When.COMMIT);
-        assertThat(producer.sendSync(value("logs", "x")).flush()).isEqualTo(FlushPolicy.When.OS);
+        assertThat(producer.sendSync(value("orders", "x")).flushPolicy()).isEqualTo(FlushPolicy.When.COMMIT);
+        assertThat(producer.sendSync(value("logs", "x")).flushPolicy()).isEqualTo(FlushPolicy.When.OS);
     }
 
     @Test
@@ -71,7 +71,7 @@ class ProducerTest {
                 .withHeader("a", Bytes.utf8("1"))
                 .withHeader("b", null);
 
-        assertThat(producer.send(full).join()).isEqualTo(new RecordPosition("orders", 0, 0, 42));
+        assertThat(producer.send(full).join()).isEqualTo(new RecordMetadata("orders", 0, 0, 42));
         assertThat(producer.send(ProducerRecord.of("orders", null)).join().offset())
                 .isEqualTo(1);
 
@@ -101,7 +101,7 @@ class ProducerTest {
                     FakeCluster.Append::run);
         }
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBatchBytesMax(1024));
-        List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 2_000);
+        List<CompletableFuture<RecordMetadata>> sent = sendNumbers(producer, "orders", 2_000);
         producer.flush();
 
         assertThat(cluster.values("orders", 0)).isEqualTo(numbers(2_000));
@@ -118,7 +118,7 @@ class ProducerTest {
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
         Producer producer = fixture.client.newProducer();
-        List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 1);
+        List<CompletableFuture<RecordMetadata>> sent = sendNumbers(producer, "orders", 1);
         held.awaitArrival();
         sent.addAll(sendNumbers(producer, "orders", 999));
         held.release();
@@ -137,7 +137,7 @@ class ProducerTest {
         cluster.nextProduce(first);
         cluster.nextProduce(second);
         Producer producer = fixture.client.newProducer();
-        CompletableFuture<RecordPosition> sent =
+        CompletableFuture<RecordMetadata> sent =
                 sendNumbers(producer, "orders", 1).get(0);
         first.awaitArrival();
         sendNumbers(producer, "orders", 9);
@@ -156,7 +156,7 @@ class ProducerTest {
         cluster.createTopic("orders", 1);
         fixture.timers.hold();
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofMillis(5)));
-        List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 10);
+        List<CompletableFuture<RecordMetadata>> sent = sendNumbers(producer, "orders", 10);
 
         assertThat(cluster.produceLog()).isEmpty();
         fixture.timers.release();
@@ -210,7 +210,7 @@ class ProducerTest {
                 });
         MillraceException failure = failureOf(fixture.client.newProducer().send(value("orders", "x")));
 
-        assertThat(failure.reason()).isEqualTo(FailureReason.INVALID_REQUEST);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.INVALID_REQUEST);
         assertThat(failure.isOutcomeUnknown()).isTrue();
     }
 
@@ -226,7 +226,7 @@ class ProducerTest {
             new CountDownLatch(1).await();
             throw new AssertionError();
         });
-        CompletableFuture<RecordPosition> during = producer.send(value("orders", "during"));
+        CompletableFuture<RecordMetadata> during = producer.send(value("orders", "during"));
         arrived.await();
         cluster.moveLeader("orders", 0, 2);
         cluster.broker(1).kill();
@@ -248,7 +248,7 @@ class ProducerTest {
         cluster.broker(1).restart();
         cluster.moveLeader("orders", 0, 1);
         cluster.strictLeaders();
-        fixture.timers.pass(Duration.ofSeconds(2));
+        fixture.timers.advance(Duration.ofSeconds(2));
         producer.send(value("orders", "3")).join();
 
         assertThat(cluster.values("orders", 0)).containsExactly("1", "2", "3");
@@ -263,7 +263,7 @@ class ProducerTest {
         producer.sendSync(value("orders", "2"));
         assertThat(cluster.metadataLog()).hasSize(1);
 
-        fixture.timers.pass(Duration.ofMinutes(1));
+        fixture.timers.advance(Duration.ofMinutes(1));
         producer.sendSync(value("orders", "3"));
         while (cluster.metadataLog().size() == 1) { // the metadata is refreshed in the background
             Thread.onSpinWait();
@@ -276,8 +276,8 @@ class ProducerTest {
         assertThat(fixture.client.admin().describeCluster().brokers()).hasSize(3);
         IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).kill());
         Producer producer = fixture.client.newProducer(
-                ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(FOR_EVER));
-        CompletableFuture<RecordPosition> sent =
+                ProducerSettings.DEFAULT.withBlockMax(FOREVER).withDeliveryTimeout(FOREVER));
+        CompletableFuture<RecordMetadata> sent =
                 CompletableFuture.supplyAsync(() -> producer.sendSync(value("orders", "x")));
         // each metadata request times out after 30 s
         while (fixture.timers.nanoTime() < Duration.ofMinutes(2).toNanos()) {
@@ -286,7 +286,7 @@ class ProducerTest {
         IntStream.rangeClosed(1, 3).forEach(id -> cluster.broker(id).restart());
 
         assertThat(sent.join().offset()).isZero();
-        assertThat(producer.close(FOR_EVER)).isTrue();
+        assertThat(producer.close(FOREVER)).isTrue();
     }
 
     @Test
@@ -294,11 +294,11 @@ class ProducerTest {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer();
         assertThat(fixture.client.partitions("orders")).isEqualTo(3);
-        fixture.wantMemoryOnce(); // one of the three leaders is already connected
+        fixture.failNextConnectWithOutOfMemory(); // one of the three leaders is already connected
 
-        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         for (int partition = 0; partition < 3; partition++) {
-            sent.add(producer.send(value("orders", "1").toPartition(partition)));
+            sent.add(producer.send(value("orders", "1").withPartition(partition)));
         }
         producer.flush();
         assertThat(sent)
@@ -306,7 +306,7 @@ class ProducerTest {
                 .singleElement()
                 .satisfies(failed -> assertThat(failureOf(failed)).hasMessageContaining("OutOfMemoryError"));
         for (int partition = 0; partition < 3; partition++) {
-            producer.sendSync(value("orders", "2").toPartition(partition));
+            producer.sendSync(value("orders", "2").withPartition(partition));
         }
     }
 
@@ -370,7 +370,7 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer();
         MillraceException failure = failureOf(producer.send(value("orders", "x")));
 
-        assertThat(failure.reason()).isEqualTo(FailureReason.NO_LEADER);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.NO_LEADER);
         assertThat(failure.isOutcomeUnknown()).isFalse();
         assertThat(failure).hasMessageContaining("gave up after");
         assertThat(fixture.timers.nanoTime())
@@ -386,7 +386,7 @@ class ProducerTest {
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH, null, Map.of());
         });
         Producer producer = fixture.client.newProducer();
-        assertThat(failureOf(producer.send(value("orders", "bad"))).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
+        assertThat(failureOf(producer.send(value("orders", "bad"))).errorCode()).isEqualTo(ErrorCode.CORRUPT_BATCH);
         assertThat(producer.send(value("orders", "good")).join().offset()).isZero();
     }
 
@@ -397,21 +397,21 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(1024)
                 .withMaxInFlight(1)
-                .withStopAtFailure(true));
+                .withStopOnFailure(true));
         assertThat(producer.sendSync(value("orders", "good")).offset()).isZero();
         CountDownLatch mayFail = new CountDownLatch(1);
         cluster.nextProduce(append -> {
             mayFail.await();
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH, null, Map.of());
         });
-        CompletableFuture<RecordPosition> bad = producer.send(value("orders", "bad"));
-        List<CompletableFuture<RecordPosition>> behind = sendNumbers(producer, "orders", 1_000);
+        CompletableFuture<RecordMetadata> bad = producer.send(value("orders", "bad"));
+        List<CompletableFuture<RecordMetadata>> behind = sendNumbers(producer, "orders", 1_000);
         mayFail.countDown();
 
-        assertThat(failureOf(bad).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
+        assertThat(failureOf(bad).errorCode()).isEqualTo(ErrorCode.CORRUPT_BATCH);
         assertThat(behind)
-                .allSatisfy(sent -> assertThat(failureOf(sent).reason()).isEqualTo(FailureReason.CLOSED));
-        assertThat(failureOf(producer.send(value("orders", "x"))).reason()).isEqualTo(FailureReason.CLOSED);
+                .allSatisfy(sent -> assertThat(failureOf(sent).errorCode()).isEqualTo(ErrorCode.CLOSED));
+        assertThat(failureOf(producer.send(value("orders", "x"))).errorCode()).isEqualTo(ErrorCode.CLOSED);
         producer.close();
         assertThat(cluster.values("orders", 0)).containsExactly("good");
     }
@@ -425,20 +425,20 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT
                 .withBatchBytesMax(1024)
                 .withLinger(Duration.ofHours(1))
-                .withStopAtFailure(true));
-        List<CompletableFuture<RecordPosition>> lingering = IntStream.range(1, partitions)
-                .mapToObj(partition -> producer.send(value("orders", "x").toPartition(partition)))
+                .withStopOnFailure(true));
+        List<CompletableFuture<RecordMetadata>> lingering = IntStream.range(1, partitions)
+                .mapToObj(partition -> producer.send(value("orders", "x").withPartition(partition)))
                 .toList();
         cluster.nextProduce(append -> {
             throw FakeCluster.error(Status.Code.INVALID_ARGUMENT, ErrorReason.CORRUPT_BATCH, null, Map.of());
         });
-        ProducerRecord large = value("orders", "x".repeat(900)).toPartition(0);
-        CompletableFuture<RecordPosition> bad = producer.send(large);
+        ProducerRecord large = value("orders", "x".repeat(900)).withPartition(0);
+        CompletableFuture<RecordMetadata> bad = producer.send(large);
         var unused = producer.send(large); // closes the first batch, so that it does not linger
 
-        assertThat(failureOf(bad).reason()).isEqualTo(FailureReason.CORRUPT_BATCH);
+        assertThat(failureOf(bad).errorCode()).isEqualTo(ErrorCode.CORRUPT_BATCH);
         assertThat(lingering)
-                .allSatisfy(sent -> assertThat(failureOf(sent).reason()).isEqualTo(FailureReason.CLOSED));
+                .allSatisfy(sent -> assertThat(failureOf(sent).errorCode()).isEqualTo(ErrorCode.CLOSED));
         producer.close();
     }
 
@@ -446,12 +446,12 @@ class ProducerTest {
     void immediateRejectionStillDeliversEarlierRecords() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer(
-                ProducerSettings.DEFAULT.withBufferBytesMax(512 * 1024).withStopAtFailure(true));
-        List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 10);
+                ProducerSettings.DEFAULT.withBufferBytesMax(512 * 1024).withStopOnFailure(true));
+        List<CompletableFuture<RecordMetadata>> sent = sendNumbers(producer, "orders", 10);
         assertThat(failureOf(producer.send(value("orders", "x".repeat(600_000))))
-                        .reason())
-                .isEqualTo(FailureReason.MESSAGE_TOO_LARGE);
-        assertThat(failureOf(producer.send(value("orders", "x"))).reason()).isEqualTo(FailureReason.CLOSED);
+                        .errorCode())
+                .isEqualTo(ErrorCode.MESSAGE_TOO_LARGE);
+        assertThat(failureOf(producer.send(value("orders", "x"))).errorCode()).isEqualTo(ErrorCode.CLOSED);
         producer.close();
         assertThat(sent).allMatch(CompletableFuture::isDone);
         assertThat(cluster.values("orders", 0)).isEqualTo(numbers(10));
@@ -476,7 +476,7 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withInterceptor(new ProducerInterceptor() {
                     @Override
-                    public ProducerRecord beforeSend(ProducerRecord record) {
+                    public ProducerRecord onSend(ProducerRecord record) {
                         if (record.equals(value("orders", "second"))) {
                             closing.join().close(Duration.ZERO);
                         }
@@ -496,13 +496,13 @@ class ProducerTest {
         cluster.limitRequestsTo(300);
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withLinger(Duration.ofHours(1)));
         fixture.timers.hold();
-        List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 50);
-        CompletableFuture<RecordPosition> large = producer.send(value("orders", "x".repeat(1_000)));
+        List<CompletableFuture<RecordMetadata>> sent = sendNumbers(producer, "orders", 50);
+        CompletableFuture<RecordMetadata> large = producer.send(value("orders", "x".repeat(1_000)));
         sent.addAll(sendNumbers(producer, "orders", 50));
         producer.flush();
 
         MillraceException failure = failureOf(large);
-        assertThat(failure.reason()).isEqualTo(FailureReason.MESSAGE_TOO_LARGE);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.MESSAGE_TOO_LARGE);
         assertThat(failure.metadata()).containsEntry("limit_bytes", "300");
         List<String> expected = new ArrayList<>(numbers(50));
         expected.addAll(numbers(50));
@@ -523,11 +523,11 @@ class ProducerTest {
                 .withBlockMax(Duration.ZERO));
         // Load the metadata first, because a send may not block for it either.
         fixture.client.partitions("orders");
-        CompletableFuture<RecordPosition> first = producer.send(value("orders", "x".repeat(800)));
+        CompletableFuture<RecordMetadata> first = producer.send(value("orders", "x".repeat(800)));
         MillraceException failure = failureOf(producer.send(value("orders", "y".repeat(800))));
-        assertThat(failure.reason()).isEqualTo(FailureReason.BUFFER_FULL);
-        assertThat(failureOf(producer.send(value("orders", "z".repeat(2_000)))).reason())
-                .isEqualTo(FailureReason.MESSAGE_TOO_LARGE);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.BUFFER_FULL);
+        assertThat(failureOf(producer.send(value("orders", "z".repeat(2_000)))).errorCode())
+                .isEqualTo(ErrorCode.MESSAGE_TOO_LARGE);
 
         held.release();
         first.join();
@@ -542,7 +542,7 @@ class ProducerTest {
         cluster.nextProduce(held);
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(1024).withBufferBytesMax(1024));
-        CompletableFuture<RecordPosition> first = producer.send(value("orders", "x".repeat(800)));
+        CompletableFuture<RecordMetadata> first = producer.send(value("orders", "x".repeat(800)));
         CompletableFuture<Long> second = CompletableFuture.supplyAsync(
                 () -> producer.send(value("orders", "y".repeat(800))).join().offset());
         held.release();
@@ -557,9 +557,9 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer();
         for (int i = 0; i < 20; i++) {
             Bytes key = Bytes.utf8("key-" + i);
-            RecordPosition position =
+            RecordMetadata metadata =
                     producer.send(ProducerRecord.of("orders", key, key)).join();
-            assertThat(position.partition()).isEqualTo(Partitioner.forKey(key, 3));
+            assertThat(metadata.partition()).isEqualTo(KeyPartitioner.forKey(key, 3));
         }
     }
 
@@ -582,7 +582,7 @@ class ProducerTest {
         fixture.timers.hold();
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBatchBytesMax(10_000).withLinger(Duration.ofHours(1)));
-        List<CompletableFuture<RecordPosition>> sent = IntStream.range(0, 21)
+        List<CompletableFuture<RecordMetadata>> sent = IntStream.range(0, 21)
                 .mapToObj(i -> producer.send(value("orders", "x".repeat(900))))
                 .toList();
 
@@ -590,7 +590,7 @@ class ProducerTest {
                 .join();
         assertThat(cluster.produceLog()).hasSize(2);
         assertThat(sent.get(20)).isNotDone();
-        assertThat(sent.subList(0, 20).stream().map(position -> position.join().offset()))
+        assertThat(sent.subList(0, 20).stream().map(metadata -> metadata.join().offset()))
                 .containsExactlyElementsOf(
                         IntStream.range(0, 20).mapToObj(i -> (long) i % 10).toList());
     }
@@ -600,10 +600,10 @@ class ProducerTest {
         cluster.createTopic("orders", 3);
         Producer producer = fixture.client.newProducer();
 
-        assertThat(producer.send(value("orders", "x").toPartition(2)).join())
-                .isEqualTo(new RecordPosition("orders", 2, 0, fixture.timers.currentTimeMillis()));
-        MillraceException failure = failureOf(producer.send(value("orders", "x").toPartition(3)));
-        assertThat(failure.reason()).isEqualTo(FailureReason.UNKNOWN_PARTITION);
+        assertThat(producer.send(value("orders", "x").withPartition(2)).join())
+                .isEqualTo(new RecordMetadata("orders", 2, 0, fixture.timers.currentTimeMillis()));
+        MillraceException failure = failureOf(producer.send(value("orders", "x").withPartition(3)));
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.UNKNOWN_PARTITION);
         assertThat(failure.metadata()).containsEntry("partitions", "3");
     }
 
@@ -613,13 +613,13 @@ class ProducerTest {
         HeldProduce held = new HeldProduce();
         cluster.nextProduce(held);
         Producer producer = fixture.client.newProducer();
-        CompletableFuture<RecordPosition> slow =
-                producer.send(value("orders", "x").toPartition(0));
+        CompletableFuture<RecordMetadata> slow =
+                producer.send(value("orders", "x").withPartition(0));
         // The first request to arrive gets the fault.
         while (cluster.produceLog().isEmpty()) {
             Thread.onSpinWait();
         }
-        producer.send(value("orders", "y").toPartition(1)).join();
+        producer.send(value("orders", "y").withPartition(1)).join();
         assertThat(slow).isNotDone();
         held.release();
         slow.join();
@@ -629,18 +629,18 @@ class ProducerTest {
      * Returns a record for a missing topic. With an explicit partition it waits in the buffer, and otherwise in
      * {@code send}.
      */
-    private static ProducerRecord late(String value, boolean namesPartition) {
-        return namesPartition ? value("late", value).toPartition(0) : value("late", value);
+    private static ProducerRecord lateTopicRecord(String value, boolean explicitPartition) {
+        return explicitPartition ? value("late", value).withPartition(0) : value("late", value);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void recordsSentBeforeTheTopicIsCreatedAreDelivered(boolean namesPartition) {
+    void recordsSentBeforeTheTopicIsCreatedAreDelivered(boolean explicitPartition) {
         Producer producer = fixture.client.newProducer(
-                ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(FOR_EVER));
-        CompletableFuture<RecordPosition> last = CompletableFuture.supplyAsync(() -> {
-            var unused = producer.send(late("a", namesPartition));
-            return producer.sendSync(late("b", namesPartition));
+                ProducerSettings.DEFAULT.withBlockMax(FOREVER).withDeliveryTimeout(FOREVER));
+        CompletableFuture<RecordMetadata> last = CompletableFuture.supplyAsync(() -> {
+            var unused = producer.send(lateTopicRecord("a", explicitPartition));
+            return producer.sendSync(lateTopicRecord("b", explicitPartition));
         });
         while (fixture.timers.nanoTime() < Duration.ofSeconds(5).toNanos()) {
             assertThat(last).isNotDone();
@@ -652,56 +652,56 @@ class ProducerTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void missingTopicIsAwaitedOnceAndNotPerRecord(boolean namesPartition) {
-        Duration patience = Duration.ofSeconds(20);
-        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(patience));
+    void missingTopicIsAwaitedOnceAndNotPerRecord(boolean explicitPartition) {
+        Duration timeout = Duration.ofSeconds(20);
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(timeout));
         for (String value : List.of("a", "b", "c")) {
-            MillraceException failure = failureOf(producer.send(late(value, namesPartition)));
-            assertThat(failure.reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
+            MillraceException failure = failureOf(producer.send(lateTopicRecord(value, explicitPartition)));
+            assertThat(failure.errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC);
             assertThat(failure.isOutcomeUnknown()).isFalse();
         }
-        assertThat(Duration.ofNanos(fixture.timers.nanoTime())).isBetween(patience, patience.plusSeconds(5));
+        assertThat(Duration.ofNanos(fixture.timers.nanoTime())).isBetween(timeout, timeout.plusSeconds(5));
         cluster.createTopic("late", 1);
-        producer.sendSync(late("d", namesPartition));
+        producer.sendSync(lateTopicRecord("d", explicitPartition));
         assertThat(cluster.values("late", 0)).containsExactly("d");
     }
 
     @Test
     void sendWaitingForItsTopicFailsWhenTheClientCloses() {
-        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(FOR_EVER));
-        CompletableFuture<RecordPosition> sent =
-                CompletableFuture.supplyAsync(() -> producer.sendSync(late("a", false)));
+        Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withBlockMax(FOREVER));
+        CompletableFuture<RecordMetadata> sent =
+                CompletableFuture.supplyAsync(() -> producer.sendSync(lateTopicRecord("a", false)));
         while (fixture.timers.nanoTime() < Duration.ofSeconds(5).toNanos()) {
             assertThat(sent).isNotDone();
         }
         fixture.timers.hold();
         fixture.client.close();
-        assertThat(failureOf(sent).reason()).isIn(FailureReason.CLOSED, FailureReason.UNKNOWN_TOPIC);
+        assertThat(failureOf(sent).errorCode()).isIn(ErrorCode.CLOSED, ErrorCode.UNKNOWN_TOPIC);
     }
 
     @Test
     void waitForAMissingTopicIsLimitedByTheDeliveryTimeout() {
         Producer producer = fixture.client.newProducer(
-                ProducerSettings.DEFAULT.withBlockMax(FOR_EVER).withDeliveryTimeout(Duration.ofSeconds(10)));
-        assertThat(failureOf(producer.send(late("a", true))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
+                ProducerSettings.DEFAULT.withBlockMax(FOREVER).withDeliveryTimeout(Duration.ofSeconds(10)));
+        assertThat(failureOf(producer.send(lateTopicRecord("a", true))).errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC);
     }
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void topicDeletedAfterAWriteIsNotAwaited(boolean namesPartition) {
+    void topicDeletedAfterAWriteIsNotAwaited(boolean explicitPartition) {
         cluster.createTopic("late", 1);
         Producer producer = fixture.client.newProducer();
-        producer.sendSync(late("a", namesPartition));
+        producer.sendSync(lateTopicRecord("a", explicitPartition));
         fixture.client.admin().deleteTopic("late");
-        assertThat(failureOf(producer.send(late("b", namesPartition))).reason()).isEqualTo(FailureReason.UNKNOWN_TOPIC);
+        assertThat(failureOf(producer.send(lateTopicRecord("b", explicitPartition))).errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC);
         assertThat(Duration.ofNanos(fixture.timers.nanoTime())).isLessThan(Duration.ofSeconds(5));
     }
 
     @Test
     void unknownTopicIsReportedOnlyAfterSeveralAttempts() {
         assertThatThrownBy(() -> fixture.client.partitions("missing"))
-                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.reason())
-                        .isEqualTo(FailureReason.UNKNOWN_TOPIC));
+                .isInstanceOfSatisfying(MillraceException.class, failure -> assertThat(failure.errorCode())
+                        .isEqualTo(ErrorCode.UNKNOWN_TOPIC));
         assertThat(cluster.metadataLog()).hasSize(3);
         assertThat(cluster.metadataLog().stream().map(line -> line.charAt(0)).distinct())
                 .hasSizeGreaterThan(1);
@@ -716,8 +716,8 @@ class ProducerTest {
     @Test
     void invalidTopicNameIsRejectedWithoutARequest() {
         assertThat(failureOf(fixture.client.newProducer().send(value("a/b", "x")))
-                        .reason())
-                .isEqualTo(FailureReason.INVALID_TOPIC_NAME);
+                        .errorCode())
+                .isEqualTo(ErrorCode.INVALID_TOPIC_NAME);
         assertThat(cluster.metadataLog()).isEmpty();
     }
 
@@ -734,14 +734,14 @@ class ProducerTest {
                         ProduceResponse.Duplicate.newBuilder().setRecord(3).setOffset(10))
                 .build());
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withMaxInFlight(1));
-        CompletableFuture<RecordPosition> first = producer.send(value("orders", "first"));
+        CompletableFuture<RecordMetadata> first = producer.send(value("orders", "first"));
         held.awaitArrival();
-        List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 4);
+        List<CompletableFuture<RecordMetadata>> sent = sendNumbers(producer, "orders", 4);
         held.release();
 
         assertThat(first.join().duplicate()).isFalse();
         assertThat(sent.stream().map(CompletableFuture::join))
-                .extracting(RecordPosition::offset, RecordPosition::duplicate)
+                .extracting(RecordMetadata::offset, RecordMetadata::duplicate)
                 .containsExactly(tuple(10L, false), tuple(4L, true), tuple(11L, false), tuple(10L, true));
     }
 
@@ -764,8 +764,8 @@ class ProducerTest {
     void firstBatchIsRecompressedIfTheTopicRejectsItsCodec(boolean idempotent) {
         cluster.createTopic("orders", 1, Map.of("compression.types", "lz4"));
         Producer producer = fixture.client.newProducer(ProducerSettings.DEFAULT.withIdempotence(idempotent));
-        producer.sendSync(value("orders", "x").toPartition(0));
-        producer.sendSync(value("orders", "y").toPartition(0));
+        producer.sendSync(value("orders", "x").withPartition(0));
+        producer.sendSync(value("orders", "y").withPartition(0));
         assertThat(cluster.values("orders", 0)).containsExactly("x", "y");
         assertThat(cluster.compressions("orders", 0)).containsOnly(Compression.LZ4);
     }
@@ -777,9 +777,9 @@ class ProducerTest {
                 MillraceClient.builder().bootstrap("broker_1:9092").build()) {
             Producer producer =
                     client.newProducer(ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofMillis(200)));
-            CompletableFuture<RecordPosition> sent =
-                    producer.send(value("orders", "x").toPartition(0));
-            assertThat(failureOf(sent).reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
+            CompletableFuture<RecordMetadata> sent =
+                    producer.send(value("orders", "x").withPartition(0));
+            assertThat(failureOf(sent).errorCode()).isEqualTo(ErrorCode.CONNECTION_FAILED);
         }
     }
 
@@ -794,11 +794,11 @@ class ProducerTest {
                 .withLinger(Duration.ofHours(1))
                 .withBatchBytesMax(1_100)
                 .withBufferBytesMax(1_100));
-        CompletableFuture<RecordPosition> first = producer.send(value("orders", "x".repeat(700)));
-        CompletableFuture<RecordPosition> second = new CompletableFuture<>();
-        Thread blocked = new Thread(() -> producer.send(value("orders", "y".repeat(700)), (position, failure) -> {
+        CompletableFuture<RecordMetadata> first = producer.send(value("orders", "x".repeat(700)));
+        CompletableFuture<RecordMetadata> second = new CompletableFuture<>();
+        Thread blocked = new Thread(() -> producer.send(value("orders", "y".repeat(700)), (metadata, failure) -> {
             assertThat(failure).isNull();
-            second.complete(position);
+            second.complete(metadata);
         }));
         blocked.start();
         while (blocked.getState() != Thread.State.TIMED_WAITING) {
@@ -817,16 +817,16 @@ class ProducerTest {
     void closeWaitsForPendingRecordsAndRejectsNewOnes() {
         cluster.createTopic("orders", 1);
         Producer producer = fixture.client.newProducer();
-        List<CompletableFuture<RecordPosition>> sent = sendNumbers(producer, "orders", 100);
+        List<CompletableFuture<RecordMetadata>> sent = sendNumbers(producer, "orders", 100);
         producer.close();
 
         assertThat(sent).allMatch(CompletableFuture::isDone);
         assertThat(cluster.values("orders", 0)).isEqualTo(numbers(100));
-        assertThat(failureOf(producer.send(value("orders", "x"))).reason()).isEqualTo(FailureReason.CLOSED);
+        assertThat(failureOf(producer.send(value("orders", "x"))).errorCode()).isEqualTo(ErrorCode.CLOSED);
     }
 
-    private static List<CompletableFuture<RecordPosition>> sendNumbers(Producer producer, String topic, int count) {
-        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+    private static List<CompletableFuture<RecordMetadata>> sendNumbers(Producer producer, String topic, int count) {
+        List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         numbers(count).forEach(number -> sent.add(producer.send(value(topic, number))));
         return sent;
     }

@@ -42,18 +42,18 @@ public final class TestTimers implements Timers, AutoCloseable {
     @Override
     public synchronized void schedule(Duration delay, Runnable task) {
         waits.add(delay);
-        Runnable due = () -> {
-            pass(delay);
+        Runnable timedTask = () -> {
+            advance(delay);
             task.run();
         };
         if (holding) {
-            held.add(due);
+            held.add(timedTask);
         } else if (!executor.isShutdown()) {
-            executor.execute(due);
+            executor.execute(timedTask);
         }
     }
 
-    public synchronized void pass(Duration time) {
+    public synchronized void advance(Duration time) {
         nowNanos += time.toNanos();
     }
 

@@ -157,7 +157,7 @@ class TypedClientsTest {
     private void write(TopicPartition partition, String... values) {
         try (Producer producer = fixture.client.newProducer()) {
             List<ProducerRecord> records = Stream.of(values)
-                    .map(value -> ProducerRecord.of("orders", Bytes.utf8(value)).toPartition(partition.partition()))
+                    .map(value -> ProducerRecord.of("orders", Bytes.utf8(value)).withPartition(partition.partition()))
                     .toList();
             producer.sendBatch(records, BatchMode.ATOMIC).join();
         }

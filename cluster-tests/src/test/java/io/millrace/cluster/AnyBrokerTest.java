@@ -116,27 +116,27 @@ class AnyBrokerTest {
         produce(1, "strict", "good");
         for (int id = 1; id <= BROKERS; id++) {
             MessageServiceBlockingStub messages = messages(id);
-            assertThat(refusal(() -> messages.produce(request("nowhere", "x")))).isEqualTo("NOT_FOUND UNKNOWN_TOPIC");
-            assertThat(refusal(() -> messages.fetch(fetch("strict", 1, 0)))).isEqualTo("NOT_FOUND UNKNOWN_PARTITION");
-            assertThat(refusal(() -> messages.fetch(fetch("strict", 0, 2))))
+            assertThat(errorOf(() -> messages.produce(request("nowhere", "x")))).isEqualTo("NOT_FOUND UNKNOWN_TOPIC");
+            assertThat(errorOf(() -> messages.fetch(fetch("strict", 1, 0)))).isEqualTo("NOT_FOUND UNKNOWN_PARTITION");
+            assertThat(errorOf(() -> messages.fetch(fetch("strict", 0, 2))))
                     .isEqualTo("OUT_OF_RANGE OFFSET_OUT_OF_RANGE");
-            assertThat(refusal(() -> messages.produce(request("strict", "x".repeat(MIB)))))
+            assertThat(errorOf(() -> messages.produce(request("strict", "x".repeat(MIB)))))
                     .isEqualTo("INVALID_ARGUMENT MESSAGE_TOO_LARGE");
-            assertThat(refusal(() -> messages.produce(request("strict", "x".repeat(8 * MIB)))))
+            assertThat(errorOf(() -> messages.produce(request("strict", "x".repeat(8 * MIB)))))
                     .isEqualTo("INVALID_ARGUMENT MESSAGE_TOO_LARGE");
-            assertThat(refusal(() -> messages.produce(request("strict")))).isEqualTo("INVALID_ARGUMENT EMPTY_BATCH");
-            assertThat(refusal(() -> messages.produce(ProduceRequest.newBuilder()
+            assertThat(errorOf(() -> messages.produce(request("strict")))).isEqualTo("INVALID_ARGUMENT EMPTY_BATCH");
+            assertThat(errorOf(() -> messages.produce(ProduceRequest.newBuilder()
                             .setTopic("strict")
                             .setPartition(0)
                             .setRecordBatches(ByteString.copyFrom(new byte[70]))
                             .build())))
                     .isEqualTo("INVALID_ARGUMENT CORRUPT_BATCH");
             int broker = id;
-            assertThat(refusal(() -> create(broker, "a/b", 1, 3))).isEqualTo("INVALID_ARGUMENT INVALID_TOPIC_NAME");
-            assertThat(refusal(() -> create(broker, "x".repeat(300), 1, 3)))
+            assertThat(errorOf(() -> create(broker, "a/b", 1, 3))).isEqualTo("INVALID_ARGUMENT INVALID_TOPIC_NAME");
+            assertThat(errorOf(() -> create(broker, "x".repeat(300), 1, 3)))
                     .isEqualTo("INVALID_ARGUMENT INVALID_TOPIC_NAME");
-            assertThat(refusal(() -> create(broker, "none", 0, 3))).isEqualTo("INVALID_ARGUMENT INVALID_PARTITIONS");
-            assertThat(refusal(() -> create(broker, "wide", 1, 4)))
+            assertThat(errorOf(() -> create(broker, "none", 0, 3))).isEqualTo("INVALID_ARGUMENT INVALID_PARTITIONS");
+            assertThat(errorOf(() -> create(broker, "wide", 1, 4)))
                     .isEqualTo("FAILED_PRECONDITION INVALID_REPLICATION_FACTOR");
         }
         assertThat(values(2, "strict")).containsExactly("good"); // none of the rejected requests was written
@@ -149,11 +149,11 @@ class AnyBrokerTest {
         int leader = cluster.awaitLeader("again", 0);
         produce(leader, "again", "old 1");
         produce(leader, "again", "old 2");
-        int away = cluster.awaitController(); // the hardest case, because the deletion below needs a new controller
+        int down = cluster.awaitController(); // the hardest case, because the deletion below needs a new controller
         ProcessCluster.await(
-                "broker " + away + " has a replica",
-                () -> directories(away, "again").size() == 1);
-        cluster.kill(away);
+                "broker " + down + " has a replica",
+                () -> directories(down, "again").size() == 1);
+        cluster.kill(down);
         assertThat(cluster.administer("topic", "delete", "again", "--timeout", "150s")
                         .exitCode())
                 .isZero();
@@ -161,14 +161,14 @@ class AnyBrokerTest {
         int newLeader = cluster.awaitLeader("again", 0);
         assertThat(produce(newLeader, "again", "new")).isZero();
 
-        cluster.start(away);
-        cluster.awaitReady(away);
+        cluster.start(down);
+        cluster.awaitReady(down);
 
         for (int id = 1; id <= BROKERS; id++) {
             assertThat(values(id, "again")).containsExactly("new");
         }
         ProcessCluster.await(
-                "the old files are deleted", () -> directories(away, "again").isEmpty());
+                "the old files are deleted", () -> directories(down, "again").isEmpty());
     }
 
     // Helpers
@@ -231,7 +231,7 @@ class AnyBrokerTest {
     }
 
     /** Returns the status code and the machine-readable reason of a failed call. */
-    private static String refusal(ThrowingCallable call) throws InvalidProtocolBufferException {
+    private static String errorOf(ThrowingCallable call) throws InvalidProtocolBufferException {
         StatusRuntimeException thrown = catchThrowableOfType(StatusRuntimeException.class, call);
         Status.Code code = Objects.requireNonNull(thrown).getStatus().getCode();
         com.google.rpc.Status status = Objects.requireNonNull(StatusProto.fromThrowable(thrown));

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -38,10 +38,10 @@ class BoundedMemoryTest {
             clients.get(0).admin().createTopic("many", 1, 1);
             List<Producer> producers =
                     clients.stream().map(MillraceClient::newProducer).toList();
-            sendByEach(producers, 1, Bytes.utf8("connected")).forEach(CompletableFuture::join);
+            sendFromEach(producers, 1, Bytes.utf8("connected")).forEach(CompletableFuture::join);
 
             cluster.pause(1); // so that all requests arrive at once, however slow the clients are
-            List<CompletableFuture<RecordPosition>> sent = sendByEach(producers, RECORDS, LARGE);
+            List<CompletableFuture<RecordMetadata>> sent = sendFromEach(producers, RECORDS, LARGE);
             cluster.resume(1);
 
             assertThat(sent.stream().map(each -> each.join().offset())).doesNotHaveDuplicates();
@@ -52,12 +52,12 @@ class BoundedMemoryTest {
         }
     }
 
-    private static List<CompletableFuture<RecordPosition>> sendByEach(
+    private static List<CompletableFuture<RecordMetadata>> sendFromEach(
             List<Producer> producers, int records, Bytes value) {
-        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         for (Producer producer : producers) {
             for (int i = 0; i < records; i++) {
-                sent.add(producer.send(ProducerRecord.of("many", value).toPartition(0)));
+                sent.add(producer.send(ProducerRecord.of("many", value).withPartition(0)));
             }
         }
         return sent;

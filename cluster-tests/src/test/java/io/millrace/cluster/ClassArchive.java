@@ -10,7 +10,7 @@ import java.nio.file.StandardCopyOption;
  * {@code bin/millrace quickstart}. They only speed up startup.
  */
 final class ClassArchive {
-    private static boolean looked;
+    private static boolean checked;
 
     private ClassArchive() {}
 
@@ -22,35 +22,35 @@ final class ClassArchive {
     static synchronized void makeIfMissing(Path home) throws IOException, InterruptedException {
         Path archive = home.resolve("target").resolve("broker.jsa");
         Path jar = home.resolve("broker").resolve("target").resolve("millrace-broker.jar");
-        if (looked || isNewer(archive, jar)) {
+        if (checked || isNewer(archive, jar)) {
             return;
         }
-        looked = true; // also prevents recursion when the broker below starts
+        checked = true; // also prevents recursion when the broker below starts
         Path directory = Files.createTempDirectory("class-archive");
-        Path ofBrokers = directory.resolve("broker.jsa");
-        Path ofCommands = directory.resolve("cli.jsa");
-        try (ProcessCluster alone = new ProcessCluster(directory, 1)) {
-            alone.start(1, writing(ofBrokers));
-            alone.awaitReady(1);
-            ProcessBuilder command = alone.millrace("topic", "list");
-            command.environment().put("MILLRACE_JAVA_OPTS", writing(ofCommands));
+        Path brokerArchive = directory.resolve("broker.jsa");
+        Path cliArchive = directory.resolve("cli.jsa");
+        try (ProcessCluster cluster = new ProcessCluster(directory, 1)) {
+            cluster.start(1, dumpOptions(brokerArchive));
+            cluster.awaitReady(1);
+            ProcessBuilder command = cluster.millrace("topic", "list");
+            command.environment().put("MILLRACE_JAVA_OPTS", dumpOptions(cliArchive));
             ProcessCluster.awaitExit(command.redirectErrorStream(true)
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                     .start());
-            alone.stop(1);
+            cluster.stop(1);
         }
-        moveIfThere(ofBrokers, archive);
-        moveIfThere(ofCommands, archive.resolveSibling("cli.jsa"));
+        moveIfExists(brokerArchive, archive);
+        moveIfExists(cliArchive, archive.resolveSibling("cli.jsa"));
     }
 
-    private static String writing(Path archive) {
+    private static String dumpOptions(Path archive) {
         return "-XX:ArchiveClassesAtExit=" + archive + " -Xlog:cds=off -Xlog:cds+dynamic=off";
     }
 
-    private static void moveIfThere(Path made, Path archive) throws IOException {
-        if (Files.exists(made)) {
+    private static void moveIfExists(Path created, Path archive) throws IOException {
+        if (Files.exists(created)) {
             Files.createDirectories(archive.getParent());
-            Files.move(made, archive, StandardCopyOption.REPLACE_EXISTING);
+            Files.move(created, archive, StandardCopyOption.REPLACE_EXISTING);
         }
     }
 

@@ -43,11 +43,11 @@ class FileRoundTripTest {
                         .matches(result -> result.exitCode() == 0, "topic created");
                 producers.add(cluster.millrace("produce", topic)
                         .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                        .redirectError(reportOf(topic, directory).toFile())
+                        .redirectError(errorFileOf(topic, directory).toFile())
                         .start());
             }
-            int both = cluster.awaitLeader("commit", 0);
-            assertThat(cluster.administer("topic", "transfer-leader", "os", "-p", "0", "--to", String.valueOf(both)))
+            int sharedLeader = cluster.awaitLeader("commit", 0);
+            assertThat(cluster.administer("topic", "transfer-leader", "os", "-p", "0", "--to", String.valueOf(sharedLeader)))
                     .matches(result -> result.exitCode() == 0, "one broker leads both topics");
             try (OutputStream first = new BufferedOutputStream(producers.get(0).getOutputStream());
                     OutputStream second =
@@ -64,25 +64,25 @@ class FileRoundTripTest {
 
                 awaitHighWatermarks(cluster, 50_000);
                 int follower = followerOfBoth(cluster);
-                Thread another = new Thread(() -> killAndRestart(cluster, follower));
-                another.start();
+                Thread followerKiller = new Thread(() -> killAndRestart(cluster, follower));
+                followerKiller.start();
                 write(pipes, lines.subList(60_000, LINES));
-                another.join();
+                followerKiller.join();
                 cluster.awaitReady(follower);
             }
             for (int i = 0; i < TOPICS.size(); i++) {
                 Process produce = producers.get(i);
-                assertThat(produce.waitFor(ProcessCluster.PATIENCE.toSeconds(), TimeUnit.SECONDS))
+                assertThat(produce.waitFor(ProcessCluster.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                         .isTrue();
                 assertThat(produce.exitValue())
-                        .as("every line was acknowledged: %s", ProcessCluster.tail(reportOf(TOPICS.get(i), directory)))
+                        .as("every line was acknowledged: %s", ProcessCluster.tail(errorFileOf(TOPICS.get(i), directory)))
                         .isZero();
             }
-            assertSameBytesComeOut(cluster, directory, lines);
+            assertConsumesSameBytes(cluster, directory, lines);
 
             cluster.killAll();
             cluster.startAll();
-            assertSameBytesComeOut(cluster, directory, lines);
+            assertConsumesSameBytes(cluster, directory, lines);
         }
     }
 
@@ -92,11 +92,11 @@ class FileRoundTripTest {
         return followers.iterator().next();
     }
 
-    private static Path reportOf(String topic, Path directory) {
+    private static Path errorFileOf(String topic, Path directory) {
         return directory.resolve("produce-" + topic + ".err");
     }
 
-    private static void assertSameBytesComeOut(ProcessCluster cluster, Path directory, List<String> lines)
+    private static void assertConsumesSameBytes(ProcessCluster cluster, Path directory, List<String> lines)
             throws IOException, InterruptedException {
         for (String topic : TOPICS) {
             cluster.awaitLeader(topic, 0);
@@ -152,7 +152,7 @@ class FileRoundTripTest {
                 .redirectOutput(to.toFile())
                 .redirectError(report.toFile())
                 .start();
-        assertThat(consume.waitFor(ProcessCluster.PATIENCE.toSeconds(), TimeUnit.SECONDS))
+        assertThat(consume.waitFor(ProcessCluster.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                 .isTrue();
         assertThat(consume.exitValue()).as(ProcessCluster.tail(report)).isZero();
         return to;

@@ -39,9 +39,9 @@ class GroupCommandsTest {
             assertThat(groups).hasSize(1);
             assertThat(groups.get(0).path("group").asText()).isEqualTo("workers");
             assertThat(groups.get(0).path("members").asInt()).isEqualTo(1);
-            ProcessCluster.Result refused = cluster.administer("group", "reset-offsets", "workers", "--to", "earliest");
-            assertThat(refused.exitCode()).isNotZero();
-            assertThat(refused.err()).contains("member");
+            ProcessCluster.Result rejected = cluster.administer("group", "reset-offsets", "workers", "--to", "earliest");
+            assertThat(rejected.exitCode()).isNotZero();
+            assertThat(rejected.err()).contains("member");
 
             member.destroy(); // like Ctrl-C
             ProcessCluster.awaitExit(member);
@@ -49,9 +49,9 @@ class GroupCommandsTest {
             assertThat(described(cluster, "lag")).containsExactly(0L, 0L);
             assertThat(cluster.administer("group", "describe", "workers").out()).contains("work", "0 members");
 
-            String shown = cluster.administer("group", "reset-offsets", "workers", "--to", "2", "--dry-run")
+            String dryRun = cluster.administer("group", "reset-offsets", "workers", "--to", "2", "--dry-run")
                     .out();
-            assertThat(shown).contains("BEFORE", "AFTER");
+            assertThat(dryRun).contains("BEFORE", "AFTER");
             assertThat(described(cluster, "lag")).containsExactly(0L, 0L);
             cluster.administer("group", "reset-offsets", "workers", "--to", "2");
             assertThat(described(cluster, "lag")).containsExactly(3L, 3L);
@@ -60,14 +60,14 @@ class GroupCommandsTest {
             assertThat(mistyped.exitCode()).isNotZero();
             assertThat(mistyped.err()).contains("--topic");
 
-            Path told = directory.resolve("producer.out.err");
+            Path producerErrors = directory.resolve("producer.out.err");
             Process producer = cluster.spawn(directory.resolve("producer.out"), "produce", "work");
             producer.getOutputStream().write("one\ntwo\n".getBytes(StandardCharsets.UTF_8));
             producer.getOutputStream().flush();
             ProcessCluster.await("both records are written", () -> total(cluster) == RECORDS + 2);
             producer.destroy();
             ProcessCluster.awaitExit(producer);
-            assertThat(Files.readString(told)).startsWith("2 records acknowledged");
+            assertThat(Files.readString(producerErrors)).startsWith("2 records acknowledged");
 
             assertThat(cluster.administer("group", "delete", "workers").exitCode())
                     .isZero();
@@ -86,7 +86,7 @@ class GroupCommandsTest {
                 Producer producer = client.newProducer()) {
             client.admin().createTopic("work", PARTITIONS, 1);
             for (int i = 0; i < RECORDS; i++) {
-                producer.send(ProducerRecord.of("work", Bytes.utf8("r" + i)).toPartition(i % PARTITIONS))
+                producer.send(ProducerRecord.of("work", Bytes.utf8("r" + i)).withPartition(i % PARTITIONS))
                         .join();
             }
         }

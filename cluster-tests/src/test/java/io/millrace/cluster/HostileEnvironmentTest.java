@@ -59,7 +59,7 @@ class HostileEnvironmentTest {
             assertThat(pendingBytes(cluster)).as("1/8 of half of the memory").isBetween(1L << 20, 40L << 20);
 
             everyCodecWorksInTheBroker(cluster, client);
-            aConsumerWithoutItsCodecDoesNotBlameTheData(cluster, noTemporaryDirectory);
+            missingCodecIsNotReportedAsCorruption(cluster, noTemporaryDirectory);
             Map<String, Integer> listeners = Map.of(
                     "client.port", portOf(cluster.addresses().get(0)),
                     "http.port", portOf(cluster.seeds()),
@@ -93,7 +93,7 @@ class HostileEnvironmentTest {
         }
     }
 
-    private void aConsumerWithoutItsCodecDoesNotBlameTheData(ProcessCluster cluster, String javaOption)
+    private void missingCodecIsNotReportedAsCorruption(ProcessCluster cluster, String javaOption)
             throws Exception {
         Path errors = directory.resolve("consume.err");
         ProcessBuilder consume = cluster.millrace("consume", "zstd", "--from-beginning", "--until-end")
@@ -109,7 +109,7 @@ class HostileEnvironmentTest {
         String warning = "millrace." + setting + " has ";
         List<Socket> idle = new ArrayList<>();
         try {
-            long deadline = System.nanoTime() + ProcessCluster.PATIENCE.toNanos();
+            long deadline = System.nanoTime() + ProcessCluster.TIMEOUT.toNanos();
             while (idle.size() < IDLE_CONNECTIONS) {
                 assertThat(System.nanoTime() - deadline)
                         .as("%s keeps accepting", setting)
@@ -210,7 +210,7 @@ class HostileEnvironmentTest {
                         akka.io.dns.async-dns.nameservers = "%s"
                         """
                                         .formatted(httpPort, dns.address()))) {
-            dns.has("six.test", "::1");
+            dns.setAddresses("six.test", "::1");
             cluster.start(1);
             cluster.awaitReady(1);
             String address = "[::1]:" + portOf(cluster.addresses().get(0));
@@ -220,8 +220,8 @@ class HostileEnvironmentTest {
                 client.admin().createTopic("six", 1, 1);
                 produce(client, "six").join();
                 var broker = client.admin().describeCluster().brokers().get(0);
-                assertThat(broker.client()).hasToString(address);
-                assertThat(broker.http()).isEqualTo("[::1]:" + httpPort);
+                assertThat(broker.address()).hasToString(address);
+                assertThat(broker.httpAddress()).isEqualTo("[::1]:" + httpPort);
             }
             assertThat(log(cluster)).contains(address).doesNotContain("[[");
         }

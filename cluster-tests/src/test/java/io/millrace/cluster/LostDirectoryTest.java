@@ -33,9 +33,9 @@ class LostDirectoryTest {
             cluster.killAndWipe(2);
             cluster.start(2);
             cluster.awaitReady(2);
-            awaitVote(cluster, "/api/v1/metadata");
-            awaitVote(cluster, "/api/v1/topics/kept/partitions/0");
-            awaitVote(cluster, "/api/v1/topics/kept/partitions/1");
+            awaitVoter(cluster, "/api/v1/metadata");
+            awaitVoter(cluster, "/api/v1/topics/kept/partitions/0");
+            awaitVoter(cluster, "/api/v1/topics/kept/partitions/1");
             assertThat(Files.readString(cluster.outputOf(2))).contains("__metadata-0~0@2 finds nothing here");
 
             // Broker 2 is now needed for every quorum, including the metadata quorum.
@@ -57,15 +57,15 @@ class LostDirectoryTest {
      * yet that the disk was lost. The leader's status is checked next, because the broker counts only after the leader
      * has promoted it.
      */
-    private static void awaitVote(ProcessCluster cluster, String groupsPage) {
+    private static void awaitVoter(ProcessCluster cluster, String path) {
         awaitPage(
                 cluster,
-                groupsPage,
+                path,
                 "that broker 2 has recovered",
                 page -> page.path("replicas").path("2").path("state").asText().equals("RUNNING"));
         awaitPage(
                 cluster,
-                groupsPage,
+                path,
                 "that broker 2 is a voter",
                 page -> page.path("leader").asInt() == 2
                         || StreamSupport.stream(page.path("peers").spliterator(), false)
@@ -74,9 +74,9 @@ class LostDirectoryTest {
                                         && peer.path("lagEntries").asLong(-1) == 0));
     }
 
-    private static void awaitPage(ProcessCluster cluster, String path, String what, Predicate<JsonNode> shows) {
+    private static void awaitPage(ProcessCluster cluster, String path, String what, Predicate<JsonNode> condition) {
         ProcessCluster.await(
                 path + " shows " + what,
-                () -> cluster.page(1, path).filter(shows).isPresent());
+                () -> cluster.page(1, path).filter(condition).isPresent());
     }
 }

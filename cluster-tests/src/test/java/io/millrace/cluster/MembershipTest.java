@@ -49,7 +49,7 @@ class MembershipTest {
             cluster.kill(3);
             cluster.start(2);
             cluster.start(3);
-            awaitAllTogether(cluster);
+            awaitAllConnected(cluster);
             ProcessCluster.Result read =
                     cluster.administer("consume", "kept", "--from-beginning", "--until-end", "--timeout", "3m");
             assertThat(read.out()).as(read.err()).isEqualTo("acknowledged\n");
@@ -60,7 +60,7 @@ class MembershipTest {
     void pausedBrokerIsNotRemovedAndRejoinsAfterOthersRestart(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(directory, 3)) {
             cluster.startAll();
-            awaitAllTogether(cluster);
+            awaitAllConnected(cluster);
             int logged = cluster.log(2).length();
             cluster.pause(1);
             ProcessCluster.await(
@@ -68,7 +68,7 @@ class MembershipTest {
             long resumeNanos = System.nanoTime() + PAUSE.toNanos();
             ProcessCluster.await("the pause is over", () -> System.nanoTime() - resumeNanos > 0);
             cluster.resume(1);
-            awaitAllTogether(cluster);
+            awaitAllConnected(cluster);
             for (int id = 1; id <= 3; id++) {
                 assertThat(cluster.log(id)).doesNotContain("has left");
             }
@@ -80,7 +80,7 @@ class MembershipTest {
             }
             cluster.startAll(List.of(2, 3));
             cluster.resume(1);
-            awaitAllTogether(cluster);
+            awaitAllConnected(cluster);
             createTopic(cluster, "afterwards", 3);
         }
     }
@@ -91,7 +91,7 @@ class MembershipTest {
         assertThat(created.exitCode()).as(created.err()).isZero();
     }
 
-    private static void awaitAllTogether(ProcessCluster cluster) {
+    private static void awaitAllConnected(ProcessCluster cluster) {
         for (int id : List.of(2, 3, 1)) {
             cluster.awaitReady(id);
             ProcessCluster.await("broker " + id + " reaches all brokers", () -> cluster.page(id, "/api/v1/brokers")

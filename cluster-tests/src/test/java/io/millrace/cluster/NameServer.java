@@ -44,14 +44,14 @@ final class NameServer implements AutoCloseable {
     }
 
     /** Sets the address records of a name. */
-    void has(String name, String... addresses) throws IOException {
+    void setAddresses(String name, String... addresses) throws IOException {
         Name owner = Name.fromString(name + ".");
         records.put(
                 owner, Arrays.stream(addresses).map(ip -> address(owner, ip)).toList());
     }
 
     /** Sets the SRV records of a name, one for each {@code host:port} target. */
-    void hasServices(String name, String... targets) throws IOException {
+    void setServices(String name, String... targets) throws IOException {
         Name owner = Name.fromString(name + ".");
         records.put(owner, Arrays.stream(targets).map(to -> service(owner, to)).toList());
     }
@@ -83,9 +83,9 @@ final class NameServer implements AutoCloseable {
             while (!socket.isClosed()) {
                 DatagramPacket packet = new DatagramPacket(buffer, buffer.length);
                 socket.receive(packet);
-                byte[] answer = answer(new Message(Arrays.copyOf(buffer, packet.getLength())))
+                byte[] response = respond(new Message(Arrays.copyOf(buffer, packet.getLength())))
                         .toWire();
-                socket.send(new DatagramPacket(answer, answer.length, packet.getSocketAddress()));
+                socket.send(new DatagramPacket(response, response.length, packet.getSocketAddress()));
             }
         } catch (IOException e) {
             if (!socket.isClosed()) {
@@ -94,20 +94,20 @@ final class NameServer implements AutoCloseable {
         }
     }
 
-    private Message answer(Message query) {
+    private Message respond(Message query) {
         Record question = query.getQuestion();
-        Message answer = new Message(query.getHeader().getID());
-        answer.getHeader().setFlag(Flags.QR);
-        answer.addRecord(question, Section.QUESTION);
+        Message response = new Message(query.getHeader().getID());
+        response.getHeader().setFlag(Flags.QR);
+        response.addRecord(question, Section.QUESTION);
         List<Record> found = records.get(question.getName());
         if (found == null) {
-            answer.getHeader().setRcode(Rcode.NXDOMAIN);
+            response.getHeader().setRcode(Rcode.NXDOMAIN);
         } else {
             found.stream()
                     .filter(each -> each.getType() == question.getType())
-                    .forEach(each -> answer.addRecord(each, Section.ANSWER));
+                    .forEach(each -> response.addRecord(each, Section.ANSWER));
         }
-        return answer;
+        return response;
     }
 
     @Override

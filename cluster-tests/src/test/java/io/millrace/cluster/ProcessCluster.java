@@ -39,7 +39,7 @@ import java.util.stream.Stream;
  */
 public final class ProcessCluster implements AutoCloseable {
     /** The timeout for any condition. It is generous because build machines are shared. */
-    static final Duration PATIENCE = Duration.ofMinutes(3);
+    static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /**
      * The port range is below those of the quickstart and of embedded clusters. Their tests run concurrently and could
@@ -50,10 +50,10 @@ public final class ProcessCluster implements AutoCloseable {
     private static final int PORT_MAX = 9_000;
 
     /** The ports allocated to any cluster in this JVM, because two clusters may start at the same time. */
-    private static final Set<Integer> PORTS_GIVEN = ConcurrentHashMap.newKeySet();
+    private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
 
     /** Disables the C2 compiler, which does not pay off for short-lived processes and slows their startup. */
-    private static final String SHORT_LIVED = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
+    private static final String FAST_STARTUP_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m";
 
     private static final ObjectMapper JSON = new ObjectMapper();
     static final Path HOME = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")))
@@ -67,7 +67,7 @@ public final class ProcessCluster implements AutoCloseable {
     private final List<String> http;
     private final int[] clusterPorts;
     private final Map<Integer, Process> brokers = new ConcurrentHashMap<>();
-    private final List<Process> others = new ArrayList<>();
+    private final List<Process> processes = new ArrayList<>();
     private final HttpClient httpClient =
             HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(2)).build();
 
@@ -128,7 +128,7 @@ public final class ProcessCluster implements AutoCloseable {
         try {
             while (open.size() < count) {
                 int port = random.nextInt(PORT_MIN, PORT_MAX);
-                if (PORTS_GIVEN.add(port)) {
+                if (ALLOCATED_PORTS.add(port)) {
                     tryToOpen(port).ifPresent(open::add);
                 }
             }
@@ -187,10 +187,10 @@ public final class ProcessCluster implements AutoCloseable {
      * listing.
      */
     public int replicaDirectories(int id, String... topics) {
-        String theirs = "(" + String.join("|", topics) + ")-\\d+~\\d+";
+        String pattern = "(" + String.join("|", topics) + ")-\\d+~\\d+";
         try (Stream<Path> replicas = Files.list(dataOf(id).resolve("replicas"))) {
             return (int)
-                    replicas.filter(replica -> replica.getFileName().toString().matches(theirs))
+                    replicas.filter(replica -> replica.getFileName().toString().matches(pattern))
                             .count();
         } catch (IOException | UncheckedIOException e) {
             return -1;
@@ -266,7 +266,7 @@ public final class ProcessCluster implements AutoCloseable {
 
     private Process started(ProcessBuilder builder) throws IOException {
         Process process = builder.start();
-        others.add(process);
+        processes.add(process);
         return process;
     }
 
@@ -278,7 +278,7 @@ public final class ProcessCluster implements AutoCloseable {
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("MILLRACE_SKIP_BUILD", "1");
         builder.environment().put("MILLRACE_BOOTSTRAP", String.join(",", addresses()));
-        builder.environment().put("MILLRACE_JAVA_OPTS", SHORT_LIVED);
+        builder.environment().put("MILLRACE_JAVA_OPTS", FAST_STARTUP_OPTIONS);
         builder.environment().put("JAVA_HOME", System.getProperty("java.home"));
         return builder;
     }
@@ -293,7 +293,7 @@ public final class ProcessCluster implements AutoCloseable {
                 .redirectError(
                         output.resolveSibling(output.getFileName() + ".err").toFile())
                 .start();
-        others.add(process);
+        processes.add(process);
         return process;
     }
 
@@ -308,8 +308,8 @@ public final class ProcessCluster implements AutoCloseable {
                 .redirectOutput(out.toFile())
                 .redirectError(err.toFile())
                 .start();
-        others.add(process);
-        if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
+        processes.add(process);
+        if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
             throw new AssertionError(
                     "millrace " + List.of(arguments) + " timed out; stderr: " + Files.readString(err));
         }
@@ -393,8 +393,8 @@ public final class ProcessCluster implements AutoCloseable {
 
     /** Waits for a process to exit and returns its exit code. */
     public static int awaitExit(Process process) throws InterruptedException {
-        if (!process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS)) {
-            throw new AssertionError("still running after " + PATIENCE + ": " + process.info());
+        if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+            throw new AssertionError("still running after " + TIMEOUT + ": " + process.info());
         }
         return process.exitValue();
     }
@@ -474,13 +474,13 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     /** Returns a broker's HTTP status page for a partition. */
-    public Optional<JsonNode> partition(int askedBroker, String topic, int partition) {
-        return page(askedBroker, "/api/v1/topics/" + topic + "/partitions/" + partition);
+    public Optional<JsonNode> partition(int broker, String topic, int partition) {
+        return page(broker, "/api/v1/topics/" + topic + "/partitions/" + partition);
     }
 
     /** Returns a broker's JSON response for the path, or empty if the request fails. */
-    Optional<JsonNode> page(int askedBroker, String path) {
-        return get(askedBroker, path)
+    Optional<JsonNode> page(int broker, String path) {
+        return get(broker, path)
                 .filter(response -> response.statusCode() == 200)
                 .map(response -> json(response.body()));
     }
@@ -508,10 +508,10 @@ public final class ProcessCluster implements AutoCloseable {
     }
 
     public static void await(String what, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + PATIENCE.toNanos();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() > deadline) {
-                throw new AssertionError("Timed out after " + PATIENCE.toMinutes() + " minutes waiting until " + what);
+                throw new AssertionError("Timed out after " + TIMEOUT.toMinutes() + " minutes waiting until " + what);
             }
             java.util.concurrent.locks.LockSupport.parkNanos(50_000_000);
         }
@@ -529,7 +529,7 @@ public final class ProcessCluster implements AutoCloseable {
     /** Kills all processes that this cluster started, and no others. */
     @Override
     public void close() {
-        for (Process process : others) {
+        for (Process process : processes) {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
             process.destroyForcibly();
         }

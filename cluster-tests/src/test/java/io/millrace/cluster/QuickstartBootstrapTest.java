@@ -42,7 +42,7 @@ class QuickstartBootstrapTest {
     private Path home;
 
     @BeforeEach
-    void copyTheLauncher() throws IOException {
+    void copyLauncher() throws IOException {
         Path checkout = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")));
         for (String directory : List.of("bin/lib", "jdk/bin", "target")) {
             Files.createDirectories(home.resolve(directory));

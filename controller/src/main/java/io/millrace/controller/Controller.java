@@ -1,5 +1,20 @@
 package io.millrace.controller;
 
+import io.millrace.controller.reassignment.ReplicaBalanceManager;
+import io.millrace.controller.reassignment.AutoChangeScheduler;
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.leaders.LeaderTransferActor;
+import io.millrace.controller.leaders.LeaderBalanceManager;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.config.BrokerConfiguration;
+import io.millrace.controller.api.DecisionLog;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
@@ -9,11 +24,11 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.millrace.controller.balance.Situation;
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.placement.ReplicaWeights;
-import io.millrace.partition.replica.PeerRouter;
+import io.millrace.partition.raft.routing.PeerRouter;
 import java.time.Clock;
 import java.util.Optional;
 import java.util.UUID;
@@ -31,7 +46,7 @@ import java.util.function.Supplier;
  */
 public final class Controller extends AbstractBehavior<ControllerCommand> {
 
-    private record LeaderTransferEnded(LeaderTransfer.Ended transfer) implements ControllerCommand.Internal {}
+    private record LeaderTransferEnded(LeaderTransferActor.Result transfer) implements ControllerCommand.Internal {}
 
     private record OutcomeArrived(ProposalOutcome outcome) implements ControllerCommand.Internal {}
 
@@ -64,8 +79,8 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
 
     private final ControllerDecisions decisions;
     private final DecisionLog decisionLog;
-    private final Leaders leaders;
-    private final ReplicaBalance replicaBalance;
+    private final LeaderBalanceManager leaders;
+    private final ReplicaBalanceManager replicaBalance;
     private final MetadataProposer proposer;
     private final ProposalBackoff backoff;
     private final EpochClaim epochClaim;
@@ -118,19 +133,19 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         this.configuration = configuration;
         this.settings = configuration.controller();
         this.clock = clock;
-        SteadyMillis monotonicMillis = new SteadyMillis(clock);
-        Supplier<ControllerSettings.Moves> reassignmentSettings =
-                () -> configuration.controller().moves();
+        MonotonicClock monotonicMillis = new MonotonicClock(clock);
+        Supplier<ControllerSettings.ReassignmentSettings> reassignmentSettings =
+                () -> configuration.controller().reassignments();
         this.decisions = new ControllerDecisions(settings.partitionsPerTopicMax(), UUID::randomUUID, configuration);
         this.decisionLog = new DecisionLog(settings.decisionsKept());
-        this.leaders = new Leaders(
+        this.leaders = new LeaderBalanceManager(
                 context,
                 replicas,
                 () -> configuration.controller().leaderBalance(),
                 monotonicMillis,
                 this::logDecision,
-                context.messageAdapter(LeaderTransfer.Ended.class, LeaderTransferEnded::new));
-        this.replicaBalance = new ReplicaBalance(reassignmentSettings);
+                context.messageAdapter(LeaderTransferActor.Result.class, LeaderTransferEnded::new));
+        this.replicaBalance = new ReplicaBalanceManager(reassignmentSettings);
         this.proposer =
                 new MetadataProposer(replica, context.messageAdapter(ProposalOutcome.class, OutcomeArrived::new));
         this.backoff = new ProposalBackoff(settings.retryDelayMin(), settings.retryDelayMax());
@@ -148,12 +163,12 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                 timers,
                 settings,
                 proposer::nextId,
-                (request, reply) -> logDecision(DecisionLog.describe(request), ReplyWords.of(reply)));
+                (request, reply) -> logDecision(DecisionLog.describe(request), ReplyFormatter.format(reply)));
         this.autoChanges =
                 new AutoChangeScheduler(reassignmentSettings, replicaBalance, proposer::propose, monotonicMillis);
         this.metadataSubscriber = context.messageAdapter(MetadataView.State.class, state -> MetadataChanged.INSTANCE);
         view.subscribe(metadataSubscriber);
-        timers.startTimerWithFixedDelay(Tick.CHECK, settings.moves().lookEvery());
+        timers.startTimerWithFixedDelay(Tick.CHECK, settings.reassignments().checkInterval());
         epochClaim.claim();
     }
 
@@ -203,7 +218,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             abandonPendingWork(SUPERSEDED);
             timers.cancel(Tick.BALANCE);
             leaders.stop();
-            replicaBalance.forget();
+            replicaBalance.reset();
         }
     }
 
@@ -335,7 +350,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     private static ControllerReply replyFor(ProposalOutcome.Applied applied, Optional<ControllerReply.Plan> plan) {
         ControllerReply reply = ControllerDecisions.replyFor(applied.result(), applied.index());
         return reply instanceof ControllerReply.Changed && plan.isPresent()
-                ? plan.get().at(applied.index())
+                ? plan.get().withMetadataIndex(applied.index())
                 : reply;
     }
 
@@ -381,7 +396,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
             decidedIndex = Math.max(decidedIndex, applied.index());
             recordDecision(
                     autoChanges.description(),
-                    ReplyWords.of(ControllerDecisions.replyFor(applied.result(), applied.index())));
+                    ReplyFormatter.format(ControllerDecisions.replyFor(applied.result(), applied.index())));
             getContext().getLog().info("{}", autoChanges.description());
             deposeIfFenced(applied);
         } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
@@ -408,7 +423,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     }
 
     private Behavior<ControllerCommand> onLoadReported(ControllerCommand.ReportLoad report) {
-        leaders.reported(report.load());
+        leaders.onLoadReport(report.load());
         return this;
     }
 
@@ -431,7 +446,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
     }
 
     private Behavior<ControllerCommand> onLeaderTransferEnded(LeaderTransferEnded ended) {
-        leaders.onEnded(ended.transfer());
+        leaders.onTransferResult(ended.transfer());
         return this;
     }
 
@@ -440,24 +455,24 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         ClusterMetadata metadata = view.current();
         LiveBrokers live = liveBrokers(metadata);
         ControllerReply reply =
-                epochClaim.isActive() ? replicaBalance.planned(metadata, live, weights(metadata, live)) : NOT_ACTIVE;
+                epochClaim.isActive() ? replicaBalance.dryRun(metadata, live, weights(metadata, live)) : NOT_ACTIVE;
         request.replyTo().tell(reply);
         return this;
     }
 
     private LiveBrokers liveBrokers(ClusterMetadata metadata) {
         LiveBrokers live = liveness.current();
-        return live.withFullDisks(leaders.situation(metadata, live).withFullDisk());
+        return live.withFullDisks(leaders.balancerInput(metadata, live).brokersWithFullDisk());
     }
 
     private ReplicaWeights weights(ClusterMetadata metadata, LiveBrokers live) {
-        return ReplicaWeights.of(leaders.situation(metadata, live));
+        return ReplicaWeights.of(leaders.balancerInput(metadata, live));
     }
 
     // Status
 
     private Behavior<ControllerCommand> onDescribe(ControllerCommand.DescribeController request) {
-        Situation load = leaders.situation(view.current(), liveness.current());
+        BalancerInput load = leaders.balancerInput(view.current(), liveness.current());
         request.replyTo()
                 .tell(new ControllerReply.Description(
                         brokerId,
@@ -467,8 +482,8 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
                         requests.waitingCount(),
                         load.offlinePartitions(),
                         load.underReplicated(),
-                        leaders.state(),
-                        replicaBalance.state(view.current()),
+                        leaders.status(),
+                        replicaBalance.status(view.current()),
                         decisionLog.latestFirst()));
         return this;
     }

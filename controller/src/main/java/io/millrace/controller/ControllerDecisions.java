@@ -1,7 +1,14 @@
 package io.millrace.controller;
 
-import io.millrace.controller.ControllerResult.Submit;
-import io.millrace.controller.ControllerResult.Respond;
+import io.millrace.controller.reassignment.ReassignmentDecisions;
+import io.millrace.controller.quorum.QuorumPlanner;
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.config.BrokerConfiguration;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerResult.Submit;
+import io.millrace.controller.api.ControllerResult.Respond;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
@@ -10,7 +17,7 @@ import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.placement.Placement;
-import io.millrace.controller.placement.ReplicaMoves;
+import io.millrace.controller.placement.ClusterReassignmentPlanner;
 import io.millrace.controller.placement.ReplicaWeights;
 import io.millrace.protocol.TopicName;
 import java.util.List;
@@ -32,11 +39,11 @@ import java.util.stream.Stream;
  */
 final class ControllerDecisions {
     /** The default that the public API documents. */
-    private static final int REPLICATION_FACTOR_USUAL = 3;
+    private static final int DEFAULT_REPLICATION_FACTOR = 3;
 
     private final int partitionsPerTopicMax;
     private final Supplier<UUID> topicUuids;
-    private final MoveDecisions moves;
+    private final ReassignmentDecisions reassignments;
     private final BrokerConfiguration configuration;
 
     /** @param topicUuids the source of random ids for new topics */
@@ -44,12 +51,12 @@ final class ControllerDecisions {
         this.partitionsPerTopicMax = partitionsPerTopicMax;
         this.topicUuids = topicUuids;
         this.configuration = configuration;
-        this.moves = new MoveDecisions(this::quorumPlanner);
+        this.reassignments = new ReassignmentDecisions(this::quorumPlanner);
     }
 
     private QuorumPlanner quorumPlanner(ClusterMetadata metadata, LiveBrokers live) {
         return new QuorumPlanner(
-                metadata, live.ids(), configuration.controller().moves().quorumSize());
+                metadata, live.ids(), configuration.controller().reassignments().quorumSize());
     }
 
     /** @param weights supplies the partition weights; called only when needed, because it scans all partitions */
@@ -77,19 +84,19 @@ final class ControllerDecisions {
             return completeReassignments(complete, metadata);
         }
         if (request instanceof ControllerCommand.ReassignPartitions reassign) {
-            return moves.reassign(reassign, metadata, live, weights);
+            return reassignments.reassign(reassign, metadata, live, weights);
         }
         if (request instanceof ControllerCommand.SetReplicationFactor set) {
-            return moves.setReplicationFactor(set, metadata, live, weights);
+            return reassignments.setReplicationFactor(set, metadata, live, weights);
         }
         if (request instanceof ControllerCommand.SetBrokerState set) {
-            return moves.setState(set, metadata, live, weights);
+            return reassignments.setState(set, metadata, live, weights);
         }
         if (request instanceof ControllerCommand.AlterBrokerSettings alter) {
             return alterBrokerSettings(alter, metadata);
         }
         if (request instanceof ControllerCommand.UnregisterBroker unregister) {
-            return moves.unregister(unregister, metadata, live);
+            return reassignments.unregister(unregister, metadata, live);
         }
         if (request instanceof ControllerCommand.SetVoter set) {
             QuorumPlanner planner = quorumPlanner(metadata, live);
@@ -106,12 +113,12 @@ final class ControllerDecisions {
         // Only brokers request the internal topic. The API layer rejects such requests from users.
         Optional<String> problem = request.name().equals(TopicName.GROUPS)
                 ? Optional.empty()
-                : TopicName.problemWithCreating(request.name());
+                : TopicName.validationErrorForCreate(request.name());
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidTopicName(request.name(), problem.get()));
         }
-        List<List<Integer>> named = request.assignment();
-        int partitions = request.partitions() == 0 ? named.size() : request.partitions();
+        List<List<Integer>> assignment = request.assignment();
+        int partitions = request.partitions() == 0 ? assignment.size() : request.partitions();
         if (partitions < 1 || partitions > partitionsPerTopicMax) {
             return new Respond(new ControllerReply.InvalidPartitions(partitions, partitionsPerTopicMax));
         }
@@ -129,32 +136,32 @@ final class ControllerDecisions {
                     request.name(),
                     "the name has " + request.name().length() + " characters; a new topic's name may have at most " + TopicName.NEW_LENGTH_MAX));
         }
-        NavigableSet<Integer> candidates = ReplicaMoves.candidates(metadata, live.ids());
-        int usual = named.isEmpty()
-                ? Math.min(REPLICATION_FACTOR_USUAL, candidates.size())
-                : named.get(0).size();
-        int replicationFactor = request.replicationFactor() == 0 ? usual : request.replicationFactor();
-        Optional<ControllerReply> refusal = named.isEmpty()
-                ? refusal(replicationFactor, candidates)
-                : NamedBrokers.problemWith(named, 0, partitions, replicationFactor, metadata, live)
+        NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
+        int defaultFactor = assignment.isEmpty()
+                ? Math.min(DEFAULT_REPLICATION_FACTOR, candidates.size())
+                : assignment.get(0).size();
+        int replicationFactor = request.replicationFactor() == 0 ? defaultFactor : request.replicationFactor();
+        Optional<ControllerReply> rejection = assignment.isEmpty()
+                ? validateReplicationFactor(replicationFactor, candidates)
+                : ManualAssignmentValidator.validate(assignment, 0, partitions, replicationFactor, metadata, live)
                         .map(ControllerReply.InvalidAssignment::new);
-        if (refusal.isPresent()) {
-            return new Respond(refusal.get());
+        if (rejection.isPresent()) {
+            return new Respond(rejection.get());
         }
-        Optional<String> tooFew = settings.problemWith(replicationFactor);
-        if (tooFew.isPresent()) {
-            return new Respond(new ControllerReply.InvalidTopicSettings(tooFew.get()));
+        Optional<String> minInSyncProblem = settings.validateReplicationFactor(replicationFactor);
+        if (minInSyncProblem.isPresent()) {
+            return new Respond(new ControllerReply.InvalidTopicSettings(minInSyncProblem.get()));
         }
         return new Submit(new MetadataCommand.CreateTopic(
                 metadata.controllerEpoch(),
                 request.name(),
                 topicUuids.get(),
                 replicationFactor,
-                named.isEmpty() ? place(metadata, live, weights.get(), partitions, replicationFactor) : named,
+                assignment.isEmpty() ? place(metadata, live, weights.get(), partitions, replicationFactor) : assignment,
                 new TreeMap<>(request.settings())));
     }
 
-    private static Optional<ControllerReply> refusal(int replicationFactor, NavigableSet<Integer> candidates) {
+    private static Optional<ControllerReply> validateReplicationFactor(int replicationFactor, NavigableSet<Integer> candidates) {
         if (replicationFactor >= 0 && candidates.isEmpty()) {
             return Optional.of(
                     new ControllerReply.Unavailable("all registered brokers are unreachable or draining"));
@@ -167,12 +174,12 @@ final class ControllerDecisions {
     /** Places new partitions, avoiding brokers with full disks if there are enough others. */
     private static List<List<Integer>> place(
             ClusterMetadata metadata, LiveBrokers live, ReplicaWeights weights, int partitions, int replicationFactor) {
-        NavigableSet<Integer> candidates = ReplicaMoves.candidates(metadata, live.ids());
-        NavigableSet<Integer> withRoom = new TreeSet<>(candidates);
-        withRoom.removeAll(live.full());
+        NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
+        NavigableSet<Integer> withFreeSpace = new TreeSet<>(candidates);
+        withFreeSpace.removeAll(live.full());
         return Placement.place(
                 metadata,
-                withRoom.size() < replicationFactor ? candidates : withRoom,
+                withFreeSpace.size() < replicationFactor ? candidates : withFreeSpace,
                 weights,
                 partitions,
                 replicationFactor);
@@ -206,25 +213,25 @@ final class ControllerDecisions {
         if (added < 0) {
             return new Respond(new ControllerReply.InvalidRequest("topic " + topic.name() + " has " + topic.partitionCount() + " partitions and cannot be reduced to " + partitions));
         }
-        int replicationFactor = topic.replicationFactorWanted();
+        int replicationFactor = topic.targetReplicationFactor();
         int fewest = added == 0 ? topic.replicasMin() : Math.min(topic.replicasMin(), replicationFactor);
-        Optional<String> tooFew = TopicSettings.of(settings).problemWith(fewest);
-        if (tooFew.isPresent()) {
-            return new Respond(new ControllerReply.InvalidTopicSettings(tooFew.get()));
+        Optional<String> minInSyncProblem = TopicSettings.of(settings).validateReplicationFactor(fewest);
+        if (minInSyncProblem.isPresent()) {
+            return new Respond(new ControllerReply.InvalidTopicSettings(minInSyncProblem.get()));
         }
-        List<List<Integer>> named = request.assignment();
-        boolean isRepetition = added == 0 && NamedBrokers.areThoseOf(named, topic);
-        Optional<String> problem = named.isEmpty() || isRepetition
+        List<List<Integer>> assignment = request.assignment();
+        boolean isRetry = added == 0 && ManualAssignmentValidator.matchesLastPartitions(assignment, topic);
+        Optional<String> problem = assignment.isEmpty() || isRetry
                 ? Optional.empty()
-                : NamedBrokers.problemWith(named, topic.partitionCount(), added, replicationFactor, metadata, live);
+                : ManualAssignmentValidator.validate(assignment, topic.partitionCount(), added, replicationFactor, metadata, live);
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidAssignment(problem.get()));
         }
         if (added == 0 && settings.equals(topic.settings())) {
             return new Respond(new ControllerReply.TopicAltered(topic, metadata.appliedIndex()));
         }
-        NavigableSet<Integer> candidates = ReplicaMoves.candidates(metadata, live.ids());
-        if (added > 0 && named.isEmpty() && candidates.size() < replicationFactor) {
+        NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
+        if (added > 0 && assignment.isEmpty() && candidates.size() < replicationFactor) {
             return new Respond(new ControllerReply.InvalidReplicationFactor(replicationFactor, candidates.size()));
         }
         return new Submit(new MetadataCommand.AlterTopic(
@@ -234,7 +241,7 @@ final class ControllerDecisions {
                 settings,
                 added == 0
                         ? List.of()
-                        : named.isEmpty() ? place(metadata, live, weights.get(), added, replicationFactor) : named));
+                        : assignment.isEmpty() ? place(metadata, live, weights.get(), added, replicationFactor) : assignment));
     }
 
     private static ControllerResult deleteTopic(ControllerCommand.DeleteTopic request, ClusterMetadata metadata) {
@@ -263,7 +270,7 @@ final class ControllerDecisions {
         if (registered.isPresent() && !registered.get().directoryId().equals(broker.directoryId())) {
             // The same id with a different data directory means a new disk, or two brokers with the same configuration.
             // In the second case the registered broker is normally alive.
-            SortedSet<String> others = live.othersNamed(broker.brokerId(), request.memberAddress());
+            SortedSet<String> others = live.otherMembersWithId(broker.brokerId(), request.memberAddress());
             if (!others.isEmpty()) {
                 return new Respond(new ControllerReply.BrokerIdTaken(broker.brokerId(), others.first()));
             }
@@ -289,33 +296,33 @@ final class ControllerDecisions {
             return new Respond(new ControllerReply.UnknownBroker(broker.getAsInt()));
         }
         DynamicSettings before = metadata.brokerSettings();
-        NavigableMap<String, String> given;
+        NavigableMap<String, String> overrides;
         try {
-            given = DynamicSettings.altered(before.givenTo(broker), request.settings(), request.reset());
+            overrides = DynamicSettings.altered(before.overridesOf(broker), request.settings(), request.reset());
         } catch (IllegalArgumentException e) {
             return new Respond(new ControllerReply.InvalidBrokerSettings(String.valueOf(e.getMessage())));
         }
-        DynamicSettings after = before.with(broker, given);
+        DynamicSettings after = before.with(broker, overrides);
         Optional<String> problem = Stream.concat(request.settings().keySet().stream(), request.reset().stream())
                 .sorted()
-                .flatMap(name -> configuration.problemWithName(name).stream())
+                .flatMap(name -> configuration.validateName(name).stream())
                 .findFirst()
-                .or(() -> broker.isEmpty() ? Optional.empty() : ofController(request.settings()))
+                .or(() -> broker.isEmpty() ? Optional.empty() : rejectControllerSettings(request.settings()))
                 .or(() -> after.combinations().stream()
-                        .flatMap(settings -> configuration.problemWith(settings).stream())
+                        .flatMap(settings -> configuration.validate(settings).stream())
                         .findFirst());
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidBrokerSettings(problem.get()));
         }
         return after.equals(before)
                 ? new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()))
-                : new Submit(new MetadataCommand.SetBrokerSettings(metadata.controllerEpoch(), broker, given));
+                : new Submit(new MetadataCommand.SetBrokerSettings(metadata.controllerEpoch(), broker, overrides));
     }
 
-    private Optional<String> ofController(Map<String, String> settings) {
+    private Optional<String> rejectControllerSettings(Map<String, String> settings) {
         return settings.keySet().stream()
                 .sorted()
-                .filter(configuration::isOfController)
+                .filter(configuration::isControllerSetting)
                 .findFirst()
                 .map(name -> name + " is a controller setting, and any broker can become the controller; set it for all brokers");
     }
@@ -323,11 +330,11 @@ final class ControllerDecisions {
     /** Handles completion reports. They are sent repeatedly, so most are already applied. */
     private static ControllerResult completeReassignments(
             ControllerCommand.CompleteReassignments request, ClusterMetadata metadata) {
-        List<MetadataCommand.PartitionReassigned> open =
-                request.partitions().stream().filter(metadata::isOpen).toList();
-        return open.isEmpty()
+        List<MetadataCommand.PartitionReassigned> pending =
+                request.partitions().stream().filter(metadata::isPending).toList();
+        return pending.isEmpty()
                 ? new Respond(new ControllerReply.Changed(0, metadata.appliedIndex()))
-                : new Submit(new MetadataCommand.CompleteReassignments(metadata.controllerEpoch(), open));
+                : new Submit(new MetadataCommand.CompleteReassignments(metadata.controllerEpoch(), pending));
     }
 
     /** Returns the reply for a command that was applied. */

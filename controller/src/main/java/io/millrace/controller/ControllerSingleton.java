@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.controller.api.ControllerCommand;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;

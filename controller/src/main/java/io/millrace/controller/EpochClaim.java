@@ -1,5 +1,10 @@
 package io.millrace.controller;
 
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -156,7 +161,7 @@ final class EpochClaim {
     void onOutcome(ProposalOutcome outcome) {
         inFlightId = NO_CLAIM;
         if (!(outcome instanceof ProposalOutcome.Applied applied)) {
-            context.getLog().info("Cannot become the active controller yet: {}", ReplyWords.of(outcome));
+            context.getLog().info("Cannot become the active controller yet: {}", ReplyFormatter.format(outcome));
             scheduleRetry();
         } else if (applied.result() instanceof MetadataResult.Claimed claimed) {
             activate(claimed, applied.index());
@@ -170,7 +175,7 @@ final class EpochClaim {
             scheduleRetry();
         } else {
             ControllerReply rejection = ControllerDecisions.replyFor(applied.result(), applied.index());
-            context.getLog().error("Cannot become the active controller: {}", ReplyWords.of(rejection));
+            context.getLog().error("Cannot become the active controller: {}", ReplyFormatter.format(rejection));
             scheduleRetry();
         }
     }

@@ -1,5 +1,7 @@
 package io.millrace.controller;
 
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.controller.quorum.MetadataReplica;
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.metadata.MetadataCommand;
 import java.util.function.Consumer;

@@ -1,5 +1,8 @@
 package io.millrace.controller;
 
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
 import java.time.Duration;

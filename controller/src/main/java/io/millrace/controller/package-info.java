@@ -8,7 +8,7 @@
  *  every broker:                       MetadataReplica (Raft group __metadata) ──▶ MetadataView ──▶ any thread
  * </pre>
  *
- * <p>Start with {@code metadata.ClusterMetadata}, then read {@code quorum.MetadataReplica}, {@code ControllerDecisions}
+ * <p>Start with {@code io.millrace.controller.metadata.ClusterMetadata}, then read {@code io.millrace.controller.quorum.MetadataReplica}, {@code ControllerDecisions}
  * and {@code Controller}. The subpackages are:
  *
  * <ul>

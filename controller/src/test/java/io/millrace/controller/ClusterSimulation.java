@@ -1,12 +1,13 @@
 package io.millrace.controller;
 
+import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.sim.SimulatedBrokers;
 import io.millrace.partition.sim.SimulatedGroup;
 import io.millrace.partition.sim.SimulationFailure;
-import io.millrace.partition.sim.StateMachine;
+import io.millrace.partition.sim.ObservableStateMachine;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -30,11 +31,11 @@ public final class ClusterSimulation {
     static final long EVENTS = 20_000;
 
     private static final int BROKERS = 5;
-    private static final int WISH_EVERY_EVENTS = 500;
-    private static final int LOOKS_EVERY_EVENTS = 50;
+    private static final int REQUEST_INTERVAL_EVENTS = 500;
+    private static final int CHECK_INTERVAL_EVENTS = 50;
     private static final int PROPOSAL_DELAY_MILLIS_MAX = 3_000;
     private static final int PARTITIONS_MAX = 10;
-    private static final long REST_MILLIS_MAX = 180_000;
+    private static final long CONVERGENCE_MILLIS_MAX = 180_000;
     private static final long READ_MILLIS_MAX = 20_000;
 
     /** @param topicId distinguishes the topic from others with the same name */
@@ -45,7 +46,7 @@ public final class ClusterSimulation {
     }
 
     private final Random random;
-    private final Operator operator;
+    private final SimulatedOperator operator;
     private final SimulatedBrokers<SimulatedBroker> brokers;
     private final CommandHistory commands;
     private final SimulatedGroup metadataGroup;
@@ -55,7 +56,7 @@ public final class ClusterSimulation {
 
     private final int quorumSize;
     private long controllers;
-    private long leaderMoves;
+    private long leaderTransfers;
 
     ClusterSimulation(long seed) {
         this.random = new Random(seed);
@@ -64,9 +65,9 @@ public final class ClusterSimulation {
         Set<Integer> initialVoters = brokers.losesDisks() || random.nextBoolean() ? Set.of(1, 2, 3) : Set.of(1);
         // Five voters may lose two disks, but not just before a cancelled promotion leaves four.
         this.quorumSize = !brokers.losesDisks() && random.nextInt(3) == 0 ? 5 : 3;
-        this.commands = new CommandHistory(brokers, initialVoters, this::follow);
-        this.metadataGroup = brokers.found("metadata", initialVoters, () -> commands.new Machine());
-        this.operator = new Operator(random, brokers.losesDisks() ? 3 : 1, 3);
+        this.commands = new CommandHistory(brokers, initialVoters, this::syncGroups);
+        this.metadataGroup = brokers.bootstrap("metadata", initialVoters, () -> commands.new Machine());
+        this.operator = new SimulatedOperator(random, brokers.losesDisks() ? 3 : 1, 3);
         brokers.start();
     }
 
@@ -88,15 +89,15 @@ public final class ClusterSimulation {
     }
 
     /** Creates a partition's group when its metadata entry is applied, and ends it when its topic is deleted. */
-    private void follow(ClusterMetadata metadata) {
+    private void syncGroups(ClusterMetadata metadata) {
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 GroupName name = new GroupName(topic.name(), topic.id(), partition);
                 if (!groups.containsKey(name)) {
-                    SimulatedGroup group = brokers.found(
-                            topic.name() + "-" + partition, topic.founders(partition), StateMachine::ofPartition);
+                    SimulatedGroup group = brokers.bootstrap(
+                            topic.name() + "-" + partition, topic.bootstrapReplicas(partition), ObservableStateMachine::ofPartition);
                     groups.put(name, group);
-                    group.isUsed();
+                    group.startClients();
                 }
             }
         }
@@ -133,13 +134,13 @@ public final class ClusterSimulation {
         return random.nextInt(8) == 0 ? random.nextInt(PROPOSAL_DELAY_MILLIS_MAX) : 0;
     }
 
-    void leaderIsMoved() {
-        leaderMoves++;
+    void countLeaderTransfer() {
+        leaderTransfers++;
     }
 
     /** Returns the number of leadership transfers that controllers attempted. */
-    long leaderMoves() {
-        return leaderMoves;
+    long leaderTransfers() {
+        return leaderTransfers;
     }
 
     int quorumSize() {
@@ -155,23 +156,23 @@ public final class ClusterSimulation {
     void run(long events) {
         long end = brokers.eventCount() + events;
         while (brokers.eventCount() < end) {
-            brokers.run(1 + random.nextInt(2 * WISH_EVERY_EVENTS));
+            brokers.run(1 + random.nextInt(2 * REQUEST_INTERVAL_EVENTS));
             SimulatedBroker some = brokers.process(1 + random.nextInt(BROKERS));
             if (some != null && random.nextInt(6) == 0) {
-                some.endController();
+                some.stopController();
             }
-            wish();
+            sendOperatorRequest();
         }
     }
 
     /** Sends a random operator request to every broker. Brokers that do not run a controller ignore it. */
-    private void wish() {
-        (random.nextInt(4) == 0 ? operator.changeVoter(commands.latest()) : operator.wish(commands.latest()))
+    private void sendOperatorRequest() {
+        (random.nextInt(4) == 0 ? operator.changeVoter(commands.latest()) : operator.nextRequest(commands.latest()))
                 .filter(request -> !(request instanceof ControllerCommand.CreateTopic) || partitions() < PARTITIONS_MAX)
                 .ifPresent(request -> brokerIds().forEach(id -> {
                     SimulatedBroker broker = brokers.process(id);
                     if (broker != null) {
-                        broker.ask(request);
+                        broker.handleRequest(request);
                     }
                 }));
     }
@@ -186,44 +187,44 @@ public final class ClusterSimulation {
     void heal() {
         brokers.heal();
         brokers.runUntil(
-                () -> "rest: " + unrest(),
-                REST_MILLIS_MAX,
-                () -> brokers.eventCount() % LOOKS_EVERY_EVENTS == 0 && unrest().isEmpty());
-        for (SimulatedGroup group : living()) {
+                () -> "rest: " + convergenceProblems(),
+                CONVERGENCE_MILLIS_MAX,
+                () -> brokers.eventCount() % CHECK_INTERVAL_EVENTS == 0 && convergenceProblems().isEmpty());
+        for (SimulatedGroup group : activeGroups()) {
             if (group != metadataGroup) {
                 writeTo(group);
             }
-            brokers.runUntil(() -> "all records of " + group.name(), READ_MILLIS_MAX, group::isReadThrough);
+            brokers.runUntil(() -> "all records of " + group.name(), READ_MILLIS_MAX, group::scanAll);
         }
     }
 
     /** Retries a write once per second, as a client would. A leader rejects writes during a leadership transfer. */
     private void writeTo(SimulatedGroup group) {
         long acknowledged = group.acknowledgedCount();
-        long[] dueMicros = {0};
+        long[] nextAttemptMicros = {0};
         brokers.runUntil(() -> "a record in " + group.name(), READ_MILLIS_MAX, () -> {
             boolean isWritten = group.acknowledgedCount() > acknowledged;
-            if (!isWritten && brokers.virtualMicros() >= dueMicros[0]) {
-                dueMicros[0] = brokers.virtualMicros() + 1_000_000;
-                group.use();
+            if (!isWritten && brokers.virtualMicros() >= nextAttemptMicros[0]) {
+                nextAttemptMicros[0] = brokers.virtualMicros() + 1_000_000;
+                group.produce();
             }
             return isWritten;
         });
     }
 
-    private List<SimulatedGroup> living() {
-        List<SimulatedGroup> living = new ArrayList<>(List.of(metadataGroup));
+    private List<SimulatedGroup> activeGroups() {
+        List<SimulatedGroup> activeGroups = new ArrayList<>(List.of(metadataGroup));
         groups.forEach((name, group) -> {
             if (name.topicIn(commands.latest()).isPresent()) {
-                living.add(group);
+                activeGroups.add(group);
             }
         });
-        return living;
+        return activeGroups;
     }
 
-    private List<String> unrest() {
+    private List<String> convergenceProblems() {
         ClusterMetadata metadata = commands.latest();
-        List<String> all = new ArrayList<>(Unrest.in(
+        List<String> all = new ArrayList<>(ConvergenceCheck.problems(
                 metadata,
                 Samples.live(brokerIds().stream().mapToInt(id -> id).toArray()),
                 (topic, partition) -> brokersOf(new GroupName(topic.name(), topic.id(), partition))));
@@ -248,13 +249,13 @@ public final class ClusterSimulation {
                         && !metadataGroup.votersOn(id).equals(quorum.voters()))) {
             all.add("the Raft configuration differs from " + quorum);
         }
-        living().stream()
-                .filter(group -> !group.isWhole())
+        activeGroups().stream()
+                .filter(group -> !group.hasConverged())
                 .forEach(group -> all.add(group.name() + " has no leader or has a lagging member"));
         groups.forEach((name, group) -> brokerIds().stream()
                 .filter(id -> group.isOnDiskOf(id)
                         && name.topicIn(metadata)
-                                .filter(topic -> topic.isOn(id, name.partition()))
+                                .filter(topic -> topic.hasReplicaOn(id, name.partition()))
                                 .isEmpty())
                 .forEach(id -> all.add("broker " + id + " still has data of " + group.name())));
         return all;

@@ -20,7 +20,7 @@ class ClusterSimulationTest {
         long commands = 0;
         long stale = 0;
         long acknowledged = 0;
-        long leaderMoves = 0;
+        long leaderTransfers = 0;
         long voterChanges = 0;
         for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
             ClusterSimulation simulation = new ClusterSimulation(seed);
@@ -31,17 +31,17 @@ class ClusterSimulationTest {
             commands += simulation.commands().count();
             stale += simulation.commands().stale();
             acknowledged += simulation.brokers().acknowledgedCount();
-            leaderMoves += simulation.leaderMoves();
+            leaderTransfers += simulation.leaderTransfers();
             voterChanges += simulation.commands().voterChanges();
         }
         double seconds = (System.nanoTime() - startNanos) / 1e9;
         System.out.printf(
                 "%d seeds, %d events, %.1f h of virtual time, %d commands (%d from superseded controllers), " + "%d leadership transfers, %d voter changes, %d requests acknowledged, %.1f s%n",
-                SEEDS, events, virtualHours, commands, stale, leaderMoves, voterChanges, acknowledged, seconds);
+                SEEDS, events, virtualHours, commands, stale, leaderTransfers, voterChanges, acknowledged, seconds);
         assertThat(commands).isGreaterThan(20 * SEEDS);
         assertThat(stale).isPositive();
         assertThat(voterChanges).isGreaterThan(2 * SEEDS);
-        assertThat(leaderMoves).isGreaterThan(SEEDS / 10);
+        assertThat(leaderTransfers).isGreaterThan(SEEDS / 10);
         assertThat(acknowledged).isGreaterThan(100 * SEEDS);
     }
 

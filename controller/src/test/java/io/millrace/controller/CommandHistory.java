@@ -1,17 +1,20 @@
 package io.millrace.controller;
 
+import io.millrace.controller.quorum.MetadataStateMachine;
+import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.controller.quorum.CommitTracker;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.EntryType;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.replica.RaftEvent;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.sim.Property;
 import io.millrace.partition.sim.SimulatedBrokers;
 import io.millrace.partition.sim.SimulatedGroup;
-import io.millrace.partition.sim.StateMachine;
+import io.millrace.partition.sim.ObservableStateMachine;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -26,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * only a command's number.
  */
 final class CommandHistory {
-    private record Proposed(SimulatedController by, MetadataCommand command) {}
+    private record Proposed(SimulatedController proposer, MetadataCommand command) {}
 
     /** @param index the index of the command's entry */
     record Outcome(long index, MetadataResult result) {}
@@ -37,7 +40,7 @@ final class CommandHistory {
     private final Map<Long, Proposed> proposed = new HashMap<>();
     private final Map<Long, Outcome> outcomes = new HashMap<>();
     private ClusterMetadata latest = ClusterMetadata.EMPTY;
-    private @Nullable SimulatedController ruling;
+    private @Nullable SimulatedController activeController;
     private int stale;
     private int voterChanges;
 
@@ -49,8 +52,8 @@ final class CommandHistory {
         this.changes = changes;
     }
 
-    void propose(long number, SimulatedController by, MetadataCommand command) {
-        proposed.put(number, new Proposed(by, command));
+    void propose(long number, SimulatedController proposer, MetadataCommand command) {
+        proposed.put(number, new Proposed(proposer, command));
     }
 
     /** Returns a command's outcome, or empty if no replica has applied it. */
@@ -64,8 +67,8 @@ final class CommandHistory {
     }
 
     /** Returns the controller whose claim was committed last. */
-    @Nullable SimulatedController ruling() {
-        return ruling;
+    @Nullable SimulatedController activeController() {
+        return activeController;
     }
 
     int count() {
@@ -81,25 +84,25 @@ final class CommandHistory {
         if (index <= latest.appliedIndex()) {
             return; // another replica already applied it; the simulator checks separately that replicas agree
         }
-        SimulatedController by = proposed(number).by();
+        SimulatedController proposer = proposed(number).proposer();
         outcomes.put(number, new Outcome(index, result));
         boolean isStale = result instanceof MetadataResult.StaleController;
         if (result instanceof MetadataResult.Claimed) {
-            ruling = by;
+            activeController = proposer;
         } else {
             brokers.check(
-                    isStale || by == ruling,
-                    Property.CONTROLLERS_IN_TURN,
+                    isStale || proposer == activeController,
+                    Property.CONTROLLER_FENCING,
                     "result %s for command %s from %s, but the active controller is %s",
                     result,
                     proposed(number).command(),
-                    by,
-                    String.valueOf(ruling));
+                    proposer,
+                    String.valueOf(activeController));
         }
         stale += isStale ? 1 : 0;
         latest = now;
-        now.topics().values().forEach(this::isApart);
-        brokers.note(by + ": " + proposed(number).command() + " ⇒ " + result);
+        now.topics().values().forEach(this::checkDistinctReplicas);
+        brokers.note(proposer + ": " + proposed(number).command() + " ⇒ " + result);
         changes.accept(now);
     }
 
@@ -122,12 +125,12 @@ final class CommandHistory {
         return Optional.ofNullable(proposed.get(number)).orElseThrow();
     }
 
-    private void isApart(TopicMetadata topic) {
+    private void checkDistinctReplicas(TopicMetadata topic) {
         for (int partition = 0; partition < topic.partitionCount(); partition++) {
-            for (List<Integer> replicas : List.of(topic.replicas(partition), topic.wanted(partition))) {
+            for (List<Integer> replicas : List.of(topic.replicas(partition), topic.targetReplicas(partition))) {
                 brokers.check(
                         new HashSet<>(replicas).size() == replicas.size() && !replicas.isEmpty(),
-                        Property.REPLICAS_ARE_APART,
+                        Property.DISTINCT_REPLICA_BROKERS,
                         "%s-%s is on %s",
                         topic.name(),
                         partition,
@@ -137,22 +140,22 @@ final class CommandHistory {
     }
 
     /** Adapts the real metadata state machine to the simulated log. */
-    final class Machine implements StateMachine {
+    final class Machine implements ObservableStateMachine {
         private final MetadataStateMachine state = new MetadataStateMachine(initialVoters);
 
-        private final KnownCommits known = new KnownCommits();
+        private final CommitTracker commitTracker = new CommitTracker();
 
         ClusterMetadata metadata() {
             return state.metadata();
         }
 
-        boolean knowsAll() {
-            return known.areAllIn(appliedIndex());
+        boolean isCaughtUp() {
+            return commitTracker.isCaughtUp(appliedIndex());
         }
 
         @Override
-        public void heard(RaftEvent event) {
-            known.heard(event);
+        public void onEvent(RaftEvent event) {
+            commitTracker.onEvent(event);
         }
 
         @Override
@@ -164,7 +167,7 @@ final class CommandHistory {
             }
             long number = SimulatedGroup.valueOf(entry);
             Payload command = MetadataCodec.encode(proposed(number).command());
-            MetadataResult result = state.resultOf(new Entry(entry.index(), entry.term(), entry.type(), command))
+            MetadataResult result = state.applyEntry(new Entry(entry.index(), entry.term(), entry.type(), command))
                     .orElseThrow();
             applied(number, entry.index(), result, state.metadata());
         }

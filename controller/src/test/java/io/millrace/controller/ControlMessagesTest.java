@@ -1,5 +1,10 @@
 package io.millrace.controller;
 
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
 import io.millrace.partition.serialization.NamedCborSerializer;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -20,9 +25,9 @@ import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaBalancer;
-import io.millrace.controller.placement.ReplicaMove;
-import io.millrace.partition.replica.ControlMessage;
-import io.millrace.partition.replica.TransferFailure;
+import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.replica.api.TransferFailure;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -39,7 +44,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /** Tests that inter-broker messages round-trip through Akka's Jackson serializer. */
 class ControlMessagesTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
-    private static final ActorRef<ControllerReply> ASKER =
+    private static final ActorRef<ControllerReply> REPLY_TO =
             KIT.<ControllerReply>createTestProbe().getRef();
     private static final ActorRef<ProposalOutcome> PROPOSER =
             KIT.<ProposalOutcome>createTestProbe().getRef();
@@ -59,9 +64,9 @@ class ControlMessagesTest {
     static Stream<ControllerCommand> commands() {
         return Stream.of(
                 new ControllerCommand.CreateTopic(
-                        "orders", 12, 3, List.of(), Map.of("flush.policy", "os"), 30_000, ASKER),
+                        "orders", 12, 3, List.of(), Map.of("flush.policy", "os"), 30_000, REPLY_TO),
                 new ControllerCommand.CreateTopic(
-                        "placed", 0, 0, List.of(List.of(1, 2), List.of(2, 3)), Map.of(), 30_000, ASKER),
+                        "placed", 0, 0, List.of(List.of(1, 2), List.of(2, 3)), Map.of(), 30_000, REPLY_TO),
                 new ControllerCommand.AlterTopic(
                         "orders",
                         Map.of("flush.policy", "os"),
@@ -69,13 +74,13 @@ class ControlMessagesTest {
                         9,
                         List.of(List.of(3, 1)),
                         30_000,
-                        ASKER),
-                new ControllerCommand.DeleteTopic("orders", 7, 30_000, ASKER),
+                        REPLY_TO),
+                new ControllerCommand.DeleteTopic("orders", 7, 30_000, REPLY_TO),
                 new ControllerCommand.RegisterBroker(
-                        Optional.empty(), false, "akka://m@h:1#2", Samples.broker(1), 1, ASKER),
+                        Optional.empty(), false, "akka://m@h:1#2", Samples.broker(1), 1, REPLY_TO),
                 new ControllerCommand.RegisterBroker(
-                        Optional.of("c"), true, "akka://m@h:1#2", Samples.broker(2), 1, ASKER),
-                new ControllerCommand.AllocateProducerIds(1, 5_000, ASKER),
+                        Optional.of("c"), true, "akka://m@h:1#2", Samples.broker(2), 1, REPLY_TO),
+                new ControllerCommand.AllocateProducerIds(1, 5_000, REPLY_TO),
                 new ControllerCommand.ReportLoad(new BrokerLoad(
                         1,
                         true,
@@ -84,26 +89,26 @@ class ControlMessagesTest {
                                 List.of(
                                         new PartitionLoad(0, 1L << 40, 1, 5_000_000_000L, 2, 3),
                                         new PartitionLoad(9_999, 0, 0, 0, 0, 0)))))),
-                new ControllerCommand.TransferLeader("orders", 3, 2, ASKER),
-                new ControllerCommand.RebalanceLeaders(true, ASKER),
-                new ControllerCommand.RebalanceReplicas(ControllerCommand.RebalanceReplicas.Mode.STOP, 5_000, ASKER),
+                new ControllerCommand.TransferLeader("orders", 3, 2, REPLY_TO),
+                new ControllerCommand.RebalanceLeaders(true, REPLY_TO),
+                new ControllerCommand.RebalanceReplicas(ControllerCommand.RebalanceReplicas.Mode.STOP, 5_000, REPLY_TO),
                 new ControllerCommand.ReassignPartitions(
                         List.of(new ControllerCommand.Destination("orders", 1, List.of(2, 3))),
                         false,
                         true,
                         5_000,
-                        ASKER),
-                new ControllerCommand.SetReplicationFactor("orders", 3, false, true, 5_000, ASKER),
-                new ControllerCommand.SetBrokerState(2, BrokerState.DRAINING, false, 5_000, ASKER),
-                new ControllerCommand.UnregisterBroker(2, 5_000, ASKER),
-                new ControllerCommand.SetVoter(2, true, 5_000, ASKER),
+                        REPLY_TO),
+                new ControllerCommand.SetReplicationFactor("orders", 3, false, true, 5_000, REPLY_TO),
+                new ControllerCommand.SetBrokerState(2, BrokerState.DRAINING, false, 5_000, REPLY_TO),
+                new ControllerCommand.UnregisterBroker(2, 5_000, REPLY_TO),
+                new ControllerCommand.SetVoter(2, true, 5_000, REPLY_TO),
                 new ControllerCommand.AlterBrokerSettings(
-                        OptionalInt.of(2), Map.of("a", "1"), List.of("b"), 5_000, ASKER),
-                new ControllerCommand.AlterBrokerSettings(OptionalInt.empty(), Map.of(), List.of(), 5_000, ASKER),
+                        OptionalInt.of(2), Map.of("a", "1"), List.of("b"), 5_000, REPLY_TO),
+                new ControllerCommand.AlterBrokerSettings(OptionalInt.empty(), Map.of(), List.of(), 5_000, REPLY_TO),
                 new ControllerCommand.CompleteReassignments(
-                        List.of(new MetadataCommand.PartitionReassigned("orders", 7, 1, 9)), 5_000, ASKER),
-                new ControllerCommand.FindRequest(ASKER, ASKER),
-                new ControllerCommand.DescribeController(ASKER));
+                        List.of(new MetadataCommand.PartitionReassigned("orders", 7, 1, 9)), 5_000, REPLY_TO),
+                new ControllerCommand.FindRequest(REPLY_TO, REPLY_TO),
+                new ControllerCommand.DescribeController(REPLY_TO));
     }
 
     static Stream<ControllerReply> replies() {
@@ -129,7 +134,7 @@ class ControlMessagesTest {
                 new ControllerReply.ProducerIdsAllocated(9_000, 1_000, 9),
                 new ControllerReply.Changed(2, 9),
                 new ControllerReply.MovePlan(
-                        List.of(new ReplicaMove(
+                        List.of(new PlannedReassignment(
                                 "orders",
                                 7,
                                 0,
@@ -162,7 +167,7 @@ class ControlMessagesTest {
                         new TreeMap<>(Map.of(1, 1.5, 2, 0.5)),
                         new TreeMap<>(Map.of(1, 1.0, 2, 1.0))),
                 new ControllerReply.ReplicasPlanned(
-                        List.of(new ReplicaMove(
+                        List.of(new PlannedReassignment(
                                 "orders", 17, 3, List.of(1, 2), List.of(3, 2), ReassignmentCause.BALANCE, "more even")),
                         new TreeMap<>(Map.of(1, new ReplicaBalancer.Share(3, 1, 1L << 40, 1L << 50, 1.5))),
                         new TreeMap<>(Map.of(1, new ReplicaBalancer.Share(2, 0, 0, 0, 1))),
@@ -203,7 +208,7 @@ class ControlMessagesTest {
                 new MetadataResult.Invalid("no"));
     }
 
-    static Stream<ControlMessage> outcomes() {
+    static Stream<JacksonSerializable> outcomes() {
         return Stream.concat(results().map(result -> new ProposalOutcome.Applied(5, 6, result)), notApplied());
     }
 
@@ -215,19 +220,19 @@ class ControlMessagesTest {
                 new ProposalOutcome.OutcomeUnknown(5));
     }
 
-    static Stream<ControlMessage> messages() {
+    static Stream<JacksonSerializable> messages() {
         return Stream.of(
                         commands(),
                         replies(),
                         outcomes(),
                         Stream.of(new MetadataReplica.ForwardedProposal(
                                 5, MetadataCodec.toJson(Samples.register(1, 1)), PROPOSER)))
-                .flatMap(group -> group.map(message -> (ControlMessage) message));
+                .flatMap(group -> group.map(message -> (JacksonSerializable) message));
     }
 
     @ParameterizedTest
     @MethodSource("messages")
-    void messageRoundTrips(ControlMessage message) {
+    void messageRoundTrips(JacksonSerializable message) {
         Serialization serialization = SerializationExtension.get(Adapter.toClassic(KIT.system()));
         assertThat(serialization.findSerializerFor(message)).isInstanceOf(NamedCborSerializer.class);
 
@@ -237,21 +242,21 @@ class ControlMessagesTest {
 
     @Test
     void everyMessageTypeIsCovered() {
-        assertThat(kinds(commands())).containsExactlyInAnyOrderElementsOf(sentKindsOf(ControllerCommand.class));
-        assertThat(kinds(replies())).containsExactlyInAnyOrderElementsOf(sentKindsOf(ControllerReply.class));
-        assertThat(kinds(results())).containsExactlyInAnyOrderElementsOf(sentKindsOf(MetadataResult.class));
-        assertThat(kinds(outcomes())).containsExactlyInAnyOrderElementsOf(sentKindsOf(ProposalOutcome.class));
+        assertThat(types(commands())).containsExactlyInAnyOrderElementsOf(remoteTypesOf(ControllerCommand.class));
+        assertThat(types(replies())).containsExactlyInAnyOrderElementsOf(remoteTypesOf(ControllerReply.class));
+        assertThat(types(results())).containsExactlyInAnyOrderElementsOf(remoteTypesOf(MetadataResult.class));
+        assertThat(types(outcomes())).containsExactlyInAnyOrderElementsOf(remoteTypesOf(ProposalOutcome.class));
     }
 
-    private static List<Class<?>> kinds(Stream<?> messages) {
+    private static List<Class<?>> types(Stream<?> messages) {
         return messages.<Class<?>>map(Object::getClass).distinct().toList();
     }
 
     /** Returns the subtypes, except those that never leave their node. */
-    private static List<Class<?>> sentKindsOf(Class<?> sealed) {
+    private static List<Class<?>> remoteTypesOf(Class<?> sealed) {
         return Arrays.stream(sealed.getPermittedSubclasses())
-                .filter(kind -> kind != ControllerCommand.Internal.class && kind != ControllerCommand.Stop.class)
-                .flatMap(kind -> kind.isSealed() ? sentKindsOf(kind).stream() : Stream.of(kind))
+                .filter(type -> type != ControllerCommand.Internal.class && type != ControllerCommand.Stop.class)
+                .flatMap(type -> type.isSealed() ? remoteTypesOf(type).stream() : Stream.of(type))
                 .toList();
     }
 }

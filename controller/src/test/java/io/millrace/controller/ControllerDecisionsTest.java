@@ -1,5 +1,10 @@
 package io.millrace.controller;
 
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.broker;
 import static io.millrace.controller.Samples.cluster;
@@ -30,7 +35,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ControllerDecisionsTest {
-    private static final ActorRef<ControllerReply> ANYONE =
+    private static final ActorRef<ControllerReply> REPLY_TO =
             TestInbox.<ControllerReply>create().getRef();
     private static final int LIMIT = 100;
 
@@ -69,18 +74,18 @@ class ControllerDecisionsTest {
 
     @Test
     void invalidSettingIsRejectedByName() {
-        assertThat(refusal(createWith(Map.of("flush.interval.ms", "50"))))
+        assertThat(replyOf(createWith(Map.of("flush.interval.ms", "50"))))
                 .isEqualTo(new ControllerReply.InvalidTopicSettings(
                         "flush.interval.ms applies only to flush.policy interval, not commit"));
     }
 
     @Test
     void minInSyncAboveTheReplicationFactorIsRejected() {
-        ControllerReply refusal =
+        ControllerReply rejection =
                 new ControllerReply.InvalidTopicSettings("min.insync.replicas is 2, which exceeds the replication factor of 1");
-        assertThat(refusal(createWith(Map.of("min.insync.replicas", "2")))).isEqualTo(refusal);
-        assertThat(refusal(alter(Map.of("min.insync.replicas", "2"), List.of(), 0)))
-                .isEqualTo(refusal);
+        assertThat(replyOf(createWith(Map.of("min.insync.replicas", "2")))).isEqualTo(rejection);
+        assertThat(replyOf(alter(Map.of("min.insync.replicas", "2"), List.of(), 0)))
+                .isEqualTo(rejection);
     }
 
     @Test
@@ -103,22 +108,22 @@ class ControllerDecisionsTest {
     @Test
     void invalidBrokerSettingsAreRejected() {
         ClusterMetadata metadata = cluster(1, 2);
-        assertThat(refusal(configure(metadata, OptionalInt.of(9), Map.of("a", "1"), List.of())))
+        assertThat(replyOf(configure(metadata, OptionalInt.of(9), Map.of("a", "1"), List.of())))
                 .isEqualTo(new ControllerReply.UnknownBroker(9));
-        assertThat(refusal(configure(metadata, OptionalInt.of(2), Map.of("a", "bad"), List.of())))
+        assertThat(replyOf(configure(metadata, OptionalInt.of(2), Map.of("a", "bad"), List.of())))
                 .isEqualTo(new ControllerReply.InvalidBrokerSettings("{a=bad} is bad"));
-        assertThat(refusal(configure(metadata, OptionalInt.empty(), Map.of("fixed", "1"), List.of())))
+        assertThat(replyOf(configure(metadata, OptionalInt.empty(), Map.of("fixed", "1"), List.of())))
                 .isEqualTo(new ControllerReply.InvalidBrokerSettings("fixed needs a restart"));
-        assertThat(refusal(configure(metadata, OptionalInt.empty(), Map.of(), List.of("fixed"))))
+        assertThat(replyOf(configure(metadata, OptionalInt.empty(), Map.of(), List.of("fixed"))))
                 .isEqualTo(new ControllerReply.InvalidBrokerSettings("fixed needs a restart"));
-        assertThat(refusal(configure(metadata, OptionalInt.empty(), Map.of("a", "1"), List.of("a"))))
+        assertThat(replyOf(configure(metadata, OptionalInt.empty(), Map.of("a", "1"), List.of("a"))))
                 .isEqualTo(new ControllerReply.InvalidBrokerSettings("a cannot be both set and reset"));
     }
 
     @Test
     void controllerSettingsCanOnlyBeSetForAllBrokers() {
         ClusterMetadata metadata = cluster(1, 2);
-        assertThat(refusal(configure(metadata, OptionalInt.of(2), Map.of("of-controller", "1"), List.of())))
+        assertThat(replyOf(configure(metadata, OptionalInt.of(2), Map.of("of-controller", "1"), List.of())))
                 .isEqualTo(
                         new ControllerReply.InvalidBrokerSettings(
                                 "of-controller is a controller setting, and any broker can become the controller; " + "set it for all brokers"));
@@ -129,18 +134,18 @@ class ControllerDecisionsTest {
     private ControllerResult configure(
             ClusterMetadata metadata, OptionalInt broker, Map<String, String> settings, List<String> reset) {
         return decisions.decide(
-                new ControllerCommand.AlterBrokerSettings(broker, settings, reset, 1, ANYONE),
+                new ControllerCommand.AlterBrokerSettings(broker, settings, reset, 1, REPLY_TO),
                 metadata,
                 live(1),
-                () -> ReplicaWeights.ALIKE);
+                () -> ReplicaWeights.UNIFORM);
     }
 
     private ControllerResult createWith(Map<String, String> settings) {
         return decisions.decide(
-                new ControllerCommand.CreateTopic("orders", 1, 1, List.of(), settings, 1, ANYONE),
+                new ControllerCommand.CreateTopic("orders", 1, 1, List.of(), settings, 1, REPLY_TO),
                 cluster(1),
                 live(1),
-                () -> ReplicaWeights.ALIKE);
+                () -> ReplicaWeights.UNIFORM);
     }
 
     @Test
@@ -162,10 +167,10 @@ class ControllerDecisionsTest {
 
     private Set<Integer> brokersOf(int replicationFactor, int full) {
         var decided = (ControllerResult.Submit) decisions.decide(
-                new ControllerCommand.CreateTopic("t", 6, replicationFactor, List.of(), Map.of(), 1, ANYONE),
+                new ControllerCommand.CreateTopic("t", 6, replicationFactor, List.of(), Map.of(), 1, REPLY_TO),
                 cluster(1, 2, 3),
                 live(1, 2, 3).withFullDisks(new TreeSet<>(Set.of(full))),
-                () -> ReplicaWeights.ALIKE);
+                () -> ReplicaWeights.UNIFORM);
         return ((MetadataCommand.CreateTopic) decided.command())
                 .assignment().stream().flatMap(List::stream).collect(Collectors.toSet());
     }
@@ -174,17 +179,17 @@ class ControllerDecisionsTest {
     void newPartitionsGoToLessLoadedBrokers() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 3, 1);
         Supplier<ReplicaWeights> firstIsBusy = () ->
-                ReplicaWeights.of(cluster.situation(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 50_000_000 : 0));
+                ReplicaWeights.of(cluster.balancerInput(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 50_000_000 : 0));
 
         var created = (ControllerResult.Submit) decisions.decide(
-                new ControllerCommand.CreateTopic("t", 2, 1, List.of(), Map.of(), 1, ANYONE),
+                new ControllerCommand.CreateTopic("t", 2, 1, List.of(), Map.of(), 1, REPLY_TO),
                 cluster.metadata,
                 live(1, 2, 3),
                 firstIsBusy);
         assertThat(((MetadataCommand.CreateTopic) created.command()).assignment())
                 .containsExactly(List.of(2), List.of(3));
         var grown = (ControllerResult.Submit) decisions.decide(
-                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 5, List.of(), 1, ANYONE),
+                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 5, List.of(), 1, REPLY_TO),
                 cluster.metadata,
                 live(1, 2, 3),
                 firstIsBusy);
@@ -201,31 +206,31 @@ class ControllerDecisionsTest {
 
     @Test
     void noOpAlterationSucceedsWithoutACommand() {
-        var answer = (ControllerResult.Respond) alter(Map.of("retention.ms", "5"), List.of("retention.bytes"), 2);
-        assertThat(answer.reply()).isInstanceOf(ControllerReply.TopicAltered.class);
+        var response = (ControllerResult.Respond) alter(Map.of("retention.ms", "5"), List.of("retention.bytes"), 2);
+        assertThat(response.reply()).isInstanceOf(ControllerReply.TopicAltered.class);
     }
 
     @Test
     void invalidAlterationIsRejected() {
-        assertThat(refusal(alter(Map.of("retention", "5"), List.of(), 0)))
+        assertThat(replyOf(alter(Map.of("retention", "5"), List.of(), 0)))
                 .isInstanceOf(ControllerReply.InvalidTopicSettings.class);
-        assertThat(refusal(alter(Map.of(), List.of(), 1)))
+        assertThat(replyOf(alter(Map.of(), List.of(), 1)))
                 .isEqualTo(
                         new ControllerReply.InvalidRequest("topic orders has 2 partitions and cannot be reduced to 1"));
-        assertThat(refusal(alter(Map.of(), List.of(), LIMIT + 1)))
+        assertThat(replyOf(alter(Map.of(), List.of(), LIMIT + 1)))
                 .isEqualTo(new ControllerReply.InvalidPartitions(LIMIT + 1, LIMIT));
-        assertThat(refusal(alter(Map.of(), List.of(), -1))).isInstanceOf(ControllerReply.InvalidPartitions.class);
-        assertThat(refusal(decisions.decide(
-                        new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 3, List.of(), 1, ANYONE),
+        assertThat(replyOf(alter(Map.of(), List.of(), -1))).isInstanceOf(ControllerReply.InvalidPartitions.class);
+        assertThat(replyOf(decisions.decide(
+                        new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
                         ordersOnTwo(),
                         LiveBrokers.NONE,
-                        () -> ReplicaWeights.ALIKE)))
+                        () -> ReplicaWeights.UNIFORM)))
                 .isEqualTo(new ControllerReply.InvalidReplicationFactor(1, 0));
-        assertThat(refusal(decisions.decide(
-                        new ControllerCommand.AlterTopic("none", Map.of(), List.of(), 3, List.of(), 1, ANYONE),
+        assertThat(replyOf(decisions.decide(
+                        new ControllerCommand.AlterTopic("none", Map.of(), List.of(), 3, List.of(), 1, REPLY_TO),
                         ordersOnTwo(),
                         live(1),
-                        () -> ReplicaWeights.ALIKE)))
+                        () -> ReplicaWeights.UNIFORM)))
                 .isEqualTo(new ControllerReply.UnknownTopic("none"));
     }
 
@@ -246,16 +251,16 @@ class ControllerDecisionsTest {
 
     private ControllerResult alter(Map<String, String> settings, List<String> reset, int partitions) {
         return decisions.decide(
-                new ControllerCommand.AlterTopic("orders", settings, reset, partitions, List.of(), 1, ANYONE),
+                new ControllerCommand.AlterTopic("orders", settings, reset, partitions, List.of(), 1, REPLY_TO),
                 ordersOnTwo(),
                 live(1, 2),
-                () -> ReplicaWeights.ALIKE);
+                () -> ReplicaWeights.UNIFORM);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "a/b", ".", "..", "__metadata", "ü", "a b"})
     void invalidTopicNameIsRejected(String name) {
-        assertThat(refusal(create(cluster(1), live(1), name, 1, 1)))
+        assertThat(replyOf(create(cluster(1), live(1), name, 1, 1)))
                 .isInstanceOf(ControllerReply.InvalidTopicName.class);
     }
 
@@ -266,63 +271,63 @@ class ControllerDecisionsTest {
 
     @Test
     void nameOf300CharactersIsRejected() {
-        assertThat(refusal(create(cluster(1), live(1), "x".repeat(300), 1, 1)))
+        assertThat(replyOf(create(cluster(1), live(1), "x".repeat(300), 1, 1)))
                 .isInstanceOf(ControllerReply.InvalidTopicName.class);
     }
 
     @ParameterizedTest
     @ValueSource(ints = {Integer.MIN_VALUE, -1, 0, LIMIT + 1, Integer.MAX_VALUE})
     void partitionCountOutsideTheLimitsIsRejected(int partitions) {
-        assertThat(refusal(create(cluster(1), live(1), "orders", partitions, 1)))
+        assertThat(replyOf(create(cluster(1), live(1), "orders", partitions, 1)))
                 .isEqualTo(new ControllerReply.InvalidPartitions(partitions, LIMIT));
     }
 
     @ParameterizedTest
     @ValueSource(ints = {Integer.MIN_VALUE, -1, 3, Integer.MAX_VALUE})
     void replicationFactorAboveTheLiveBrokerCountIsRejected(int replicationFactor) {
-        assertThat(refusal(create(cluster(1, 2, 3), live(1, 2), "orders", 1, replicationFactor)))
+        assertThat(replyOf(create(cluster(1, 2, 3), live(1, 2), "orders", 1, replicationFactor)))
                 .isEqualTo(new ControllerReply.InvalidReplicationFactor(replicationFactor, 2));
     }
 
     @Test
     void topicCreationIsUnavailableWithoutLiveBrokers() {
-        assertThat(refusal(create(cluster(1, 2, 3), LiveBrokers.NONE, "orders", 1, 3)))
+        assertThat(replyOf(create(cluster(1, 2, 3), LiveBrokers.NONE, "orders", 1, 3)))
                 .isInstanceOf(ControllerReply.Unavailable.class);
     }
 
     @Test
     void existingTopicIsNotCreatedAgain() {
-        assertThat(refusal(create(withOrders(), live(1), "orders", 1, 1)))
+        assertThat(replyOf(create(withOrders(), live(1), "orders", 1, 1)))
                 .isEqualTo(new ControllerReply.TopicExists("orders"));
     }
 
     @Test
     void deletionTargetsTheCurrentTopicId() {
         assertThat(decisions.decide(
-                        new ControllerCommand.DeleteTopic("orders", 0, 1, ANYONE),
+                        new ControllerCommand.DeleteTopic("orders", 0, 1, REPLY_TO),
                         withOrders(),
                         live(1),
-                        () -> ReplicaWeights.ALIKE))
+                        () -> ReplicaWeights.UNIFORM))
                 .isEqualTo(new ControllerResult.Submit(new MetadataCommand.DeleteTopic(1, "orders", 3)));
     }
 
     @Test
     void recreatedTopicIsNotDeleted() {
-        assertThat(refusal(decisions.decide(
-                        new ControllerCommand.DeleteTopic("orders", 2, 1, ANYONE),
+        assertThat(replyOf(decisions.decide(
+                        new ControllerCommand.DeleteTopic("orders", 2, 1, REPLY_TO),
                         withOrders(),
                         live(1),
-                        () -> ReplicaWeights.ALIKE)))
+                        () -> ReplicaWeights.UNIFORM)))
                 .isEqualTo(new ControllerReply.UnknownTopic("orders"));
     }
 
     @Test
     void deletingAnUnknownTopicIsRejected() {
-        assertThat(refusal(decisions.decide(
-                        new ControllerCommand.DeleteTopic("orders", 0, 1, ANYONE),
+        assertThat(replyOf(decisions.decide(
+                        new ControllerCommand.DeleteTopic("orders", 0, 1, REPLY_TO),
                         cluster(1),
                         live(1),
-                        () -> ReplicaWeights.ALIKE)))
+                        () -> ReplicaWeights.UNIFORM)))
                 .isEqualTo(new ControllerReply.UnknownTopic("orders"));
     }
 
@@ -337,7 +342,7 @@ class ControllerDecisionsTest {
 
     @Test
     void unchangedRegistrationIsNotWrittenAgain() {
-        assertThat(refusal(register(cluster(1), live(1), Optional.of("c"), broker(1))))
+        assertThat(replyOf(register(cluster(1), live(1), Optional.of("c"), broker(1))))
                 .isEqualTo(new ControllerReply.BrokerRegistered("c", 2));
     }
 
@@ -346,21 +351,21 @@ class ControllerDecisionsTest {
         BrokerRegistration moved = new BrokerRegistration(
                 1, "directory-1", new Endpoint("new", 1), new Endpoint("new", 2), Optional.empty());
 
-        assertThat(register(cluster(1), twoMembersNamedOne(), Optional.of("c"), moved))
+        assertThat(register(cluster(1), twoMembersWithIdOne(), Optional.of("c"), moved))
                 .isEqualTo(new ControllerResult.Submit(
                         new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.of("directory-1"), moved)));
     }
 
     @Test
     void duplicateBrokerIdIsRejectedWhileTheFirstBrokerIsAlive() {
-        assertThat(refusal(register(cluster(1), twoMembersNamedOne(), Optional.empty(), broker(1, "second"))))
+        assertThat(replyOf(register(cluster(1), twoMembersWithIdOne(), Optional.empty(), broker(1, "second"))))
                 .isEqualTo(new ControllerReply.BrokerIdTaken(1, "another-member"));
     }
 
     @Test
     void brokerWithAReplacedDataDirectoryIsRejected() {
-        assertThat(refusal(register(withOrders(), live(1), Optional.of("c"), broker(1, "older"))))
-                .isInstanceOfSatisfying(ControllerReply.InvalidRequest.class, refused -> assertThat(refused.problem())
+        assertThat(replyOf(register(withOrders(), live(1), Optional.of("c"), broker(1, "older"))))
+                .isInstanceOfSatisfying(ControllerReply.InvalidRequest.class, rejected -> assertThat(rejected.problem())
                         .contains("directory-1", "older", "restore the registered directory"));
     }
 
@@ -380,7 +385,7 @@ class ControllerDecisionsTest {
 
     @Test
     void brokerWithDataFromAnotherClusterIsRejected() {
-        assertThat(refusal(register(cluster(), live(1), Optional.of("other"), broker(1))))
+        assertThat(replyOf(register(cluster(), live(1), Optional.of("other"), broker(1))))
                 .isEqualTo(new ControllerReply.WrongCluster("c", "other"));
     }
 
@@ -389,7 +394,7 @@ class ControllerDecisionsTest {
         BrokerRegistration nowhere =
                 new BrokerRegistration(1, "d", new Endpoint("", 9092), new Endpoint("h", 1), Optional.empty());
 
-        assertThat(refusal(register(cluster(), live(1), Optional.empty(), nowhere)))
+        assertThat(replyOf(register(cluster(), live(1), Optional.empty(), nowhere)))
                 .isInstanceOf(ControllerReply.InvalidRequest.class);
     }
 
@@ -434,35 +439,35 @@ class ControllerDecisionsTest {
     private ControllerResult create(
             ClusterMetadata metadata, LiveBrokers live, String name, int partitions, int replicationFactor) {
         return decisions.decide(
-                new ControllerCommand.CreateTopic(name, partitions, replicationFactor, List.of(), Map.of(), 1, ANYONE),
+                new ControllerCommand.CreateTopic(name, partitions, replicationFactor, List.of(), Map.of(), 1, REPLY_TO),
                 metadata,
                 live,
-                () -> ReplicaWeights.ALIKE);
+                () -> ReplicaWeights.UNIFORM);
     }
 
     @Test
     void newDirectoryWithTheClusterIdReplacesTheLostOne() {
         var request = new ControllerCommand.RegisterBroker(
-                Optional.of("c"), false, "member-1", broker(1, "second"), 1, ANYONE);
+                Optional.of("c"), false, "member-1", broker(1, "second"), 1, REPLY_TO);
 
-        assertThat(decisions.decide(request, withOrders(), live(1), () -> ReplicaWeights.ALIKE))
+        assertThat(decisions.decide(request, withOrders(), live(1), () -> ReplicaWeights.UNIFORM))
                 .isInstanceOf(ControllerResult.Submit.class);
     }
 
     private ControllerResult register(
             ClusterMetadata metadata, LiveBrokers live, Optional<String> clusterId, BrokerRegistration broker) {
         return decisions.decide(
-                new ControllerCommand.RegisterBroker(clusterId, clusterId.isPresent(), "member-1", broker, 1, ANYONE),
+                new ControllerCommand.RegisterBroker(clusterId, clusterId.isPresent(), "member-1", broker, 1, REPLY_TO),
                 metadata,
                 live,
-                () -> ReplicaWeights.ALIKE);
+                () -> ReplicaWeights.UNIFORM);
     }
 
-    private static ControllerReply refusal(ControllerResult decision) {
+    private static ControllerReply replyOf(ControllerResult decision) {
         return ((ControllerResult.Respond) decision).reply();
     }
 
-    private static LiveBrokers twoMembersNamedOne() {
+    private static LiveBrokers twoMembersWithIdOne() {
         return new LiveBrokers(new TreeMap<>(Map.of(1, new TreeSet<>(List.of("another-member", "member-1")))));
     }
 

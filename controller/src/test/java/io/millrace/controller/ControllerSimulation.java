@@ -1,5 +1,12 @@
 package io.millrace.controller;
 
+import io.millrace.controller.reassignment.ReplicaBalanceManager;
+import io.millrace.controller.reassignment.AutoReassignments;
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.liveness.BrokerDowntimeTracker;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -8,7 +15,7 @@ import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
-import io.millrace.partition.raft.RelocatingGroup;
+import io.millrace.partition.raft.membership.ReassigningGroup;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -39,17 +46,17 @@ final class ControllerSimulation {
     static final ControllerSettings SETTINGS = settings();
 
     /** A proposal in flight. */
-    private record Proposal(@Nullable Rule by, MetadataCommand command, int dueTick, boolean lost) {}
+    private record Proposal(@Nullable ControllerState proposer, MetadataCommand command, int dueTick, boolean lost) {}
 
     /** The state of one controller, from its claim until it stops. */
-    private static final class Rule {
+    private static final class ControllerState {
         final long epoch;
-        final AbsentBrokers absent = new AbsentBrokers();
-        final ReplicaBalance balance = new ReplicaBalance(SETTINGS::moves);
+        final BrokerDowntimeTracker downtime = new BrokerDowntimeTracker();
+        final ReplicaBalanceManager balance = new ReplicaBalanceManager(SETTINGS::reassignments);
         boolean hasProposed;
         long decidedIndex;
 
-        Rule(long epoch) {
+        ControllerState(long epoch) {
             this.epoch = epoch;
         }
     }
@@ -58,55 +65,55 @@ final class ControllerSimulation {
 
     private final Random random;
     private final int brokers;
-    private final Operator operator;
+    private final SimulatedOperator operator;
     /** The metadata after each entry. */
     private final List<ClusterMetadata> history = new ArrayList<>();
 
     private final Set<Integer> down = new TreeSet<>();
-    private final Map<GroupId, RelocatingGroup> groups =
+    private final Map<GroupId, ReassigningGroup> groups =
             new TreeMap<>(Comparator.comparing(GroupId::topicId).thenComparing(GroupId::partition));
     private final List<Proposal> proposals = new ArrayList<>();
     private final Map<Integer, Integer> seenBy = new HashMap<>();
     private final ControllerDecisions decisions =
             new ControllerDecisions(100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> SETTINGS));
-    private @Nullable Rule ruling;
+    private @Nullable ControllerState activeController;
     private int tick;
     private boolean faults = true;
     private int commands;
     private int stale;
     private int counted;
     /** The number of the counted command after which its controller stops; 0 for none. */
-    private int endAfterCommand;
+    private int stopAfterCommand;
 
     private boolean lastIsLost;
 
     ControllerSimulation(long seed, int brokers) {
         this.random = new Random(seed);
         this.brokers = brokers;
-        this.operator = new Operator(random, 1, 3);
+        this.operator = new SimulatedOperator(random, 1, 3);
         ClusterMetadata metadata = ClusterMetadata.EMPTY;
         history.add(metadata);
         apply(new MetadataCommand.ClaimController(0, 1, "c"));
         for (int broker = 1; broker <= brokers; broker++) {
             apply(Samples.register(1, broker));
         }
-        ruling = new Rule(1);
+        activeController = new ControllerState(1);
     }
 
     private static ControllerSettings settings() {
-        ControllerSettings usual = ControllerSettings.DEFAULT;
+        ControllerSettings defaults = ControllerSettings.DEFAULT;
         return new ControllerSettings(
-                usual.partitionsPerTopicMax(),
-                usual.requestsWaitingMax(),
-                usual.requestTimeoutMax(),
-                usual.retryDelayMin(),
-                usual.retryDelayMax(),
-                usual.claimTimeout(),
-                usual.deposedPause(),
-                usual.decisionsKept(),
-                usual.cycle(),
-                usual.leaderBalance(),
-                new ControllerSettings.Moves(Duration.ofSeconds(1), 3, Duration.ofSeconds(30), false, 3));
+                defaults.partitionsPerTopicMax(),
+                defaults.requestsWaitingMax(),
+                defaults.requestTimeoutMax(),
+                defaults.retryDelayMin(),
+                defaults.retryDelayMax(),
+                defaults.claimTimeout(),
+                defaults.deposedPause(),
+                defaults.decisionsKept(),
+                defaults.cycle(),
+                defaults.leaderBalance(),
+                new ControllerSettings.ReassignmentSettings(Duration.ofSeconds(1), 3, Duration.ofSeconds(30), false, 3));
     }
 
     ClusterMetadata metadata() {
@@ -117,7 +124,7 @@ final class ControllerSimulation {
         return commands;
     }
 
-    /** Returns the number of commands since {@link #endAfter}. */
+    /** Returns the number of commands since {@link #stopControllerAfter}. */
     int commandsCounted() {
         return counted;
     }
@@ -132,9 +139,9 @@ final class ControllerSimulation {
      * @param command the one-based number of the command after which its controller stops; 0 for none
      * @param isLost whether that command is lost
      */
-    void endAfter(int command, boolean isLost) {
+    void stopControllerAfter(int command, boolean isLost) {
         counted = 0;
-        endAfterCommand = command;
+        stopAfterCommand = command;
         lastIsLost = isLost;
     }
 
@@ -156,9 +163,9 @@ final class ControllerSimulation {
         history.add(applied.next());
         for (TopicMetadata topic : applied.next().topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                List<Integer> founders = topic.founders(partition);
+                List<Integer> bootstrapReplicas = topic.bootstrapReplicas(partition);
                 groups.computeIfAbsent(
-                        new GroupId(topic.name(), topic.id(), partition), id -> new RelocatingGroup(founders));
+                        new GroupId(topic.name(), topic.id(), partition), id -> new ReassigningGroup(bootstrapReplicas));
             }
         }
         groups.keySet().removeIf(id -> applied.next()
@@ -179,10 +186,10 @@ final class ControllerSimulation {
     void tick() {
         tick++;
         if (faults) {
-            misfortune();
+            injectFaults();
         }
         deliver();
-        rule();
+        runController();
         groups.forEach((id, group) -> {
             group.tick(broker -> !down.contains(broker), random);
             group.leader().ifPresent(leader -> lead(id, group, leader));
@@ -190,31 +197,31 @@ final class ControllerSimulation {
         check();
     }
 
-    private void misfortune() {
+    private void injectFaults() {
         if (random.nextInt(20) == 0 && down.size() < brokers / 2) {
             down.add(1 + random.nextInt(brokers));
         }
         down.removeIf(broker -> random.nextInt(25) == 0);
         if (random.nextInt(15) == 0) {
-            endRule();
+            stopController();
         }
     }
 
     /** Stops the controller. Its pending proposals may still be applied later. */
-    private void endRule() {
-        ruling = null;
+    private void stopController() {
+        activeController = null;
     }
 
     /** Passes the target to the group's leader, and reports completion repeatedly until the metadata reflects it. */
-    private void lead(GroupId id, RelocatingGroup group, int leader) {
+    private void lead(GroupId id, ReassigningGroup group, int leader) {
         Optional<Reassignment> known = viewOf(leader)
                 .topic(id.topic())
                 .filter(topic -> topic.id() == id.topicId())
                 .flatMap(topic -> topic.reassignment(id.partition()));
-        known.ifPresent(wish -> wish.target().ifPresent(target -> group.asked(target, wish.index())));
-        OptionalLong done = group.done();
+        known.ifPresent(reassignment -> reassignment.target().ifPresent(target -> group.setTarget(target, reassignment.index())));
+        OptionalLong done = group.completedRequest();
         if (done.isPresent()
-                && known.filter(wish -> wish.target().isPresent() && wish.index() == done.getAsLong())
+                && known.filter(reassignment -> reassignment.target().isPresent() && reassignment.index() == done.getAsLong())
                         .isPresent()
                 && random.nextInt(3) == 0) {
             request(new ControllerCommand.CompleteReassignments(
@@ -238,87 +245,87 @@ final class ControllerSimulation {
             if (result instanceof MetadataResult.StaleController) {
                 stale++;
             }
-            Rule by = proposal.by();
-            if (by == null && result instanceof MetadataResult.Claimed) {
-                ruling = new Rule(metadata().controllerEpoch());
-            } else if (by != null) {
-                by.hasProposed = false;
-                by.decidedIndex = applied ? metadata().appliedIndex() : by.decidedIndex;
+            ControllerState proposer = proposal.proposer();
+            if (proposer == null && result instanceof MetadataResult.Claimed) {
+                activeController = new ControllerState(metadata().controllerEpoch());
+            } else if (proposer != null) {
+                proposer.hasProposed = false;
+                proposer.decidedIndex = applied ? metadata().appliedIndex() : proposer.decidedIndex;
             }
         }
     }
 
-    private void rule() {
-        Rule rule = ruling;
-        if (rule == null) {
-            boolean claims = proposals.stream().anyMatch(proposal -> proposal.by() == null);
+    private void runController() {
+        ControllerState controller = activeController;
+        if (controller == null) {
+            boolean claims = proposals.stream().anyMatch(proposal -> proposal.proposer() == null);
             if (!claims && random.nextInt(3) == 0) {
                 propose(null, new MetadataCommand.ClaimController(metadata().controllerEpoch(), 1, "c"));
             }
             return;
         }
         ClusterMetadata metadata = viewOf(0);
-        rule.absent.look(metadata.brokers().keySet(), live().ids(), tick * TICK_MILLIS);
-        if (metadata.controllerEpoch() == rule.epoch) {
-            rule.balance.cycle(metadata, live(), ReplicaWeights.ALIKE);
+        controller.downtime.update(metadata.brokers().keySet(), live().ids(), tick * TICK_MILLIS);
+        if (metadata.controllerEpoch() == controller.epoch) {
+            controller.balance.cycle(metadata, live(), ReplicaWeights.UNIFORM);
         }
-        if (!mayDecide(rule, metadata)) {
+        if (!mayDecide(controller, metadata)) {
             return;
         }
         NavigableSet<Integer> lost =
-                rule.absent.awayFor(SETTINGS.moves().replacementDelay().toMillis());
-        UnaskedMoves.next(metadata, live(), lost, SETTINGS.moves(), rule.balance)
-                .ifPresent(step -> propose(rule, step.command()));
+                controller.downtime.downForAtLeast(SETTINGS.reassignments().replacementDelay().toMillis());
+        AutoReassignments.next(metadata, live(), lost, SETTINGS.reassignments(), controller.balance)
+                .ifPresent(step -> propose(controller, step.command()));
     }
 
-    private static boolean mayDecide(Rule rule, ClusterMetadata metadata) {
-        return !rule.hasProposed
-                && metadata.appliedIndex() >= rule.decidedIndex
-                && metadata.controllerEpoch() == rule.epoch;
+    private static boolean mayDecide(ControllerState controller, ClusterMetadata metadata) {
+        return !controller.hasProposed
+                && metadata.appliedIndex() >= controller.decidedIndex
+                && metadata.controllerEpoch() == controller.epoch;
     }
 
     /** Sends a request to the controller. It is dropped if the controller is busy or there is none. */
     void request(ControllerCommand.Request request) {
-        Rule rule = ruling;
+        ControllerState controller = activeController;
         ClusterMetadata metadata = viewOf(0);
-        if (rule == null || !mayDecide(rule, metadata)) {
+        if (controller == null || !mayDecide(controller, metadata)) {
             return;
         }
         ControllerResult decision = request instanceof ControllerCommand.RebalanceReplicas rebalance
-                ? rule.balance.decide(rebalance.mode(), metadata, live(), ReplicaWeights.ALIKE)
-                : decisions.decide(request, metadata, live(), () -> ReplicaWeights.ALIKE);
+                ? controller.balance.decide(rebalance.mode(), metadata, live(), ReplicaWeights.UNIFORM)
+                : decisions.decide(request, metadata, live(), () -> ReplicaWeights.UNIFORM);
         if (decision instanceof ControllerResult.Submit submit) {
-            propose(rule, submit.command());
+            propose(controller, submit.command());
         }
     }
 
-    private void propose(@Nullable Rule by, MetadataCommand command) {
+    private void propose(@Nullable ControllerState proposer, MetadataCommand command) {
         boolean isLast = false;
-        if (by != null) {
-            by.hasProposed = true;
+        if (proposer != null) {
+            proposer.hasProposed = true;
             commands++;
             counted++;
-            isLast = counted == endAfterCommand;
+            isLast = counted == stopAfterCommand;
         }
         boolean lost = isLast ? lastIsLost : faults && random.nextInt(10) == 0;
-        proposals.add(new Proposal(by, command, tick + 1 + (faults ? random.nextInt(LATE_TICKS_MAX) : 0), lost));
+        proposals.add(new Proposal(proposer, command, tick + 1 + (faults ? random.nextInt(LATE_TICKS_MAX) : 0), lost));
         if (isLast) {
-            endRule();
+            stopController();
         }
     }
 
     // Operator
 
-    void somebodyWantsSomething() {
-        operator.wish(metadata()).ifPresent(this::request);
+    void sendOperatorRequest() {
+        operator.nextRequest(metadata()).ifPresent(this::request);
     }
 
     void create(String name, int partitions, int replicationFactor) {
-        request(Operator.create(name, partitions, replicationFactor));
+        request(SimulatedOperator.create(name, partitions, replicationFactor));
     }
 
     void setState(int broker, BrokerState state) {
-        request(Operator.setState(broker, state));
+        request(SimulatedOperator.setState(broker, state));
     }
 
     // Invariants
@@ -326,13 +333,13 @@ final class ControllerSimulation {
     private void check() {
         for (TopicMetadata topic : metadata().topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                noneTwice(topic, topic.replicas(partition));
-                noneTwice(topic, topic.wanted(partition));
+                checkDistinctReplicas(topic, topic.replicas(partition));
+                checkDistinctReplicas(topic, topic.targetReplicas(partition));
             }
         }
     }
 
-    private void noneTwice(TopicMetadata topic, List<Integer> replicas) {
+    private void checkDistinctReplicas(TopicMetadata topic, List<Integer> replicas) {
         if (new HashSet<>(replicas).size() != replicas.size()
                 || replicas.isEmpty()
                 || !metadata().brokers().keySet().containsAll(replicas)) {
@@ -341,23 +348,23 @@ final class ControllerSimulation {
     }
 
     /** Stops all faults and requests, and runs until all operations have completed. */
-    void comeToRest() {
+    void runUntilConverged() {
         faults = false;
         down.clear();
         int end = tick + QUIET_TICKS_MAX;
         for (int quiet = 0; quiet < 10; ) {
             if (tick > end) {
-                throw new IllegalStateException("did not converge: " + restless());
+                throw new IllegalStateException("did not converge: " + convergenceProblems());
             }
             tick();
-            quiet = restless().isEmpty() && proposals.isEmpty() && ruling != null ? quiet + 1 : 0;
+            quiet = convergenceProblems().isEmpty() && proposals.isEmpty() && activeController != null ? quiet + 1 : 0;
         }
     }
 
     /** Returns the differences from the expected final state. */
-    private List<String> restless() {
-        return Unrest.in(metadata(), live(), (topic, partition) -> {
-            RelocatingGroup group = groups.get(new GroupId(topic.name(), topic.id(), partition));
+    private List<String> convergenceProblems() {
+        return ConvergenceCheck.problems(metadata(), live(), (topic, partition) -> {
+            ReassigningGroup group = groups.get(new GroupId(topic.name(), topic.id(), partition));
             return group == null || group.hasLearners() ? Set.of() : group.voters();
         });
     }

@@ -21,11 +21,11 @@ class ControllerSimulationTest {
             try {
                 for (int tick = 0; tick < TICKS; tick++) {
                     if (operator.nextInt(4) == 0) {
-                        simulation.somebodyWantsSomething();
+                        simulation.sendOperatorRequest();
                     }
                     simulation.tick();
                 }
-                simulation.comeToRest();
+                simulation.runUntilConverged();
             } catch (RuntimeException e) {
                 throw new AssertionError("seed " + seed, e);
             }
@@ -39,27 +39,27 @@ class ControllerSimulationTest {
     /** The controller stops before it learns the outcome of its last command, which is either applied or lost. */
     @Test
     void drainSurvivesAControllerFailureAfterEveryStep() {
-        int steps = drained(new ControllerSimulation(1, BROKERS), 0, false);
+        int steps = runDrain(new ControllerSimulation(1, BROKERS), 0, false);
         assertThat(steps).isGreaterThan(5);
         for (int step = 1; step <= steps; step++) {
-            drained(new ControllerSimulation(1, BROKERS), step, true);
-            drained(new ControllerSimulation(1, BROKERS), step, false);
+            runDrain(new ControllerSimulation(1, BROKERS), step, true);
+            runDrain(new ControllerSimulation(1, BROKERS), step, false);
         }
     }
 
     /** @return the number of commands that the drain took */
-    private static int drained(ControllerSimulation simulation, int endAfterCommand, boolean lastIsLost) {
+    private static int runDrain(ControllerSimulation simulation, int stopAfterCommand, boolean lastIsLost) {
         simulation.withoutFaults();
         for (int i = 0; i < 3; i++) {
             simulation.create("topic-" + i, 4, 3);
-            simulation.comeToRest();
+            simulation.runUntilConverged();
         }
-        simulation.endAfter(endAfterCommand, lastIsLost);
+        simulation.stopControllerAfter(stopAfterCommand, lastIsLost);
         while (simulation.metadata().stateOf(2) != BrokerState.DRAINING) {
             simulation.setState(2, BrokerState.DRAINING); // retry until it takes effect, as a client would
             simulation.tick();
         }
-        simulation.comeToRest();
+        simulation.runUntilConverged();
         assertThat(simulation.metadata().replicasOn(2)).isZero();
         assertThat(simulation.metadata().topics()).hasSize(3);
         return simulation.commandsCounted();

@@ -1,5 +1,12 @@
 package io.millrace.controller;
 
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -12,7 +19,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.partition.replica.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -25,7 +32,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the controller on a real single-node Akka cluster, with a metadata group that commits immediately. */
 class ControllerSingletonTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(20);
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final Config CONFIG = ConfigFactory.parseString(
                     """
                     akka.actor.provider = cluster
@@ -73,25 +80,25 @@ class ControllerSingletonTest {
                         Samples.configuration(() -> ControllerSettings.DEFAULT),
                         () -> UUID.randomUUID().toString(),
                         Clock.systemUTC()));
-        TestProbe<ControllerReply> asker = KIT.createTestProbe();
+        TestProbe<ControllerReply> replies = KIT.createTestProbe();
 
         controller.tell(new ControllerCommand.RegisterBroker(
                 Optional.empty(),
                 false,
                 BrokerLiveness.addressOf(KIT.system()),
                 Samples.broker(1),
-                PATIENCE.toMillis(),
-                asker.getRef()));
-        assertThat(asker.receiveMessage(PATIENCE)).isInstanceOf(ControllerReply.BrokerRegistered.class);
+                TIMEOUT.toMillis(),
+                replies.getRef()));
+        assertThat(replies.receiveMessage(TIMEOUT)).isInstanceOf(ControllerReply.BrokerRegistered.class);
 
-        asker.awaitAssert(PATIENCE, () -> {
+        replies.awaitAssert(TIMEOUT, () -> {
             assertThat(liveness.isAlive(1)).isTrue();
             return true;
         });
-        assertThat(liveness.current().othersNamed(1, BrokerLiveness.addressOf(KIT.system())))
+        assertThat(liveness.current().otherMembersWithId(1, BrokerLiveness.addressOf(KIT.system())))
                 .isEmpty();
         controller.tell(new ControllerCommand.CreateTopic(
-                "orders", 3, 1, List.of(), Map.of(), PATIENCE.toMillis(), asker.getRef()));
-        assertThat(asker.receiveMessage(PATIENCE)).isInstanceOf(ControllerReply.TopicCreated.class);
+                "orders", 3, 1, List.of(), Map.of(), TIMEOUT.toMillis(), replies.getRef()));
+        assertThat(replies.receiveMessage(TIMEOUT)).isInstanceOf(ControllerReply.TopicCreated.class);
     }
 }

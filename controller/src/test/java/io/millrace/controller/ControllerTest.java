@@ -1,5 +1,13 @@
 package io.millrace.controller;
 
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.config.BrokerConfiguration;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
 import static io.millrace.controller.Samples.broker;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -17,7 +25,7 @@ import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.replica.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -48,7 +56,7 @@ class ControllerTest {
             4,
             Duration.ofSeconds(10),
             Optional.empty(),
-            new ControllerSettings.Moves(SECOND, 2, Duration.ofSeconds(10), false, 3));
+            new ControllerSettings.ReassignmentSettings(SECOND, 2, Duration.ofSeconds(10), false, 3));
 
     private volatile ControllerSettings settings = SETTINGS;
     private final BrokerConfiguration configuration = Samples.configuration(() -> settings);
@@ -71,7 +79,7 @@ class ControllerTest {
     };
 
     private final TestProbe<ReplicaMessage> metadata = KIT.createTestProbe();
-    private final TestProbe<ControllerReply> asker = KIT.createTestProbe();
+    private final TestProbe<ControllerReply> replies = KIT.createTestProbe();
     private final MetadataView view = new MetadataView();
     private final BrokerLiveness liveness = new BrokerLiveness();
 
@@ -150,7 +158,7 @@ class ControllerTest {
 
         commit(claim);
         register(2);
-        assertThat(asker.expectMessageClass(ControllerReply.Unavailable.class).problem())
+        assertThat(replies.expectMessageClass(ControllerReply.Unavailable.class).problem())
                 .contains("all registered brokers are unreachable");
     }
 
@@ -160,10 +168,10 @@ class ControllerTest {
         MetadataReplica.Propose claim = nextProposal();
         commitElsewhere(claim);
         awaitHandled();
-        asker.expectNoMessage();
+        replies.expectNoMessage();
 
         publish();
-        asker.expectMessageClass(ControllerReply.Unavailable.class);
+        replies.expectMessageClass(ControllerReply.Unavailable.class);
     }
 
     @Test
@@ -172,7 +180,7 @@ class ControllerTest {
         awaitHandled();
         TIME.timePasses(Duration.ofSeconds(2));
 
-        asker.expectMessageClass(ControllerReply.Unavailable.class);
+        replies.expectMessageClass(ControllerReply.Unavailable.class);
         commit(nextClaim());
         metadata.expectNoMessage();
     }
@@ -183,51 +191,51 @@ class ControllerTest {
             create("topic" + i, 10_000);
         }
         awaitHandled();
-        asker.expectNoMessage();
+        replies.expectNoMessage();
         create("one-more", 10_000);
 
-        asker.expectMessageClass(ControllerReply.Unavailable.class);
+        replies.expectMessageClass(ControllerReply.Unavailable.class);
     }
 
     // Active controller
 
     @Test
     void topicCreationIsAcknowledgedOnCommit() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         awaitHandled();
-        asker.expectNoMessage();
+        replies.expectNoMessage();
 
         commit(proposal);
         TopicMetadata topic = committed.topic("orders").orElseThrow();
-        asker.expectMessage(new ControllerReply.TopicCreated(topic, committed.appliedIndex()));
+        replies.expectMessage(new ControllerReply.TopicCreated(topic, committed.appliedIndex()));
         assertThat(topic.partitionCount()).isEqualTo(2);
     }
 
     @Test
     void findRequestRepliesOnlyIfTheRequestIsNotPending() {
         TestProbe<ControllerReply> other = KIT.createTestProbe();
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         // queued behind the first request
         controller.tell(new ControllerCommand.DeleteTopic("returns", 0, 10_000, other.getRef()));
-        controller.tell(new ControllerCommand.FindRequest(asker.getRef(), asker.getRef()));
+        controller.tell(new ControllerCommand.FindRequest(replies.getRef(), replies.getRef()));
         controller.tell(new ControllerCommand.FindRequest(other.getRef(), other.getRef()));
         awaitHandled();
-        asker.expectNoMessage();
+        replies.expectNoMessage();
         other.expectNoMessage();
 
         commit(proposal);
-        asker.expectMessageClass(ControllerReply.TopicCreated.class);
-        controller.tell(new ControllerCommand.FindRequest(asker.getRef(), asker.getRef()));
-        asker.expectMessageClass(ControllerReply.NoSuchRequest.class);
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
+        controller.tell(new ControllerCommand.FindRequest(replies.getRef(), replies.getRef()));
+        replies.expectMessageClass(ControllerReply.NoSuchRequest.class);
     }
 
     @Test
     void placementUsesTheReportedLoad() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         awaitHandled();
         commit(Samples.createTopic(1, "busy", 1, List.of(List.of(1), List.of(2), List.of(3))));
         long busy = committed.topic("busy").orElseThrow().id();
@@ -241,48 +249,48 @@ class ControllerTest {
 
     @Test
     void onlyOneOfTwoConcurrentCreationsSucceeds() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         create("orders", 10_000);
         commit(nextProposal());
 
-        asker.expectMessageClass(ControllerReply.TopicCreated.class);
-        asker.expectMessage(new ControllerReply.TopicExists("orders"));
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
+        replies.expectMessage(new ControllerReply.TopicExists("orders"));
         metadata.expectNoMessage();
     }
 
     @Test
     void nextDecisionWaitsUntilThePreviousOneIsAppliedLocally() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("first", 10_000);
         create("second", 10_000);
         commitElsewhere(nextProposal());
-        asker.expectMessageClass(ControllerReply.TopicCreated.class);
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
         awaitHandled();
         metadata.expectNoMessage();
 
         publish();
         commit(nextProposal());
-        asker.expectMessageClass(ControllerReply.TopicCreated.class);
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
     }
 
     @Test
     void topicIsDeleted() {
-        rule(1);
+        activate(1);
         create("orders", 10_000);
         commit(nextProposal());
-        asker.expectMessageClass(ControllerReply.TopicCreated.class);
-        controller.tell(new ControllerCommand.DeleteTopic("orders", 0, 10_000, asker.getRef()));
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
+        controller.tell(new ControllerCommand.DeleteTopic("orders", 0, 10_000, replies.getRef()));
         commit(nextProposal());
 
-        assertThat(asker.expectMessageClass(ControllerReply.TopicDeleted.class).name())
+        assertThat(replies.expectMessageClass(ControllerReply.TopicDeleted.class).name())
                 .isEqualTo("orders");
         assertThat(committed.topics()).isEmpty();
     }
 
     @Test
     void rejectedProposalIsRetriedUntilTheRequestTimesOut() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         proposal.replyTo().tell(new ProposalOutcome.NoLeader(proposal.requestId()));
@@ -294,54 +302,54 @@ class ControllerTest {
         TIME.timePasses(SECOND.multipliedBy(2));
         commit(nextProposal());
 
-        asker.expectMessageClass(ControllerReply.TopicCreated.class);
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
     }
 
     @Test
     void requestThatWasNeverAppendedFailsAsUnavailable() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 500);
         MetadataReplica.Propose proposal = nextProposal();
         proposal.replyTo().tell(new ProposalOutcome.NoLeader(proposal.requestId()));
         awaitHandled();
         TIME.timePasses(SECOND);
 
-        asker.expectMessageClass(ControllerReply.Unavailable.class);
+        replies.expectMessageClass(ControllerReply.Unavailable.class);
         metadata.expectNoMessage();
     }
 
     @Test
     void proposalTimeoutHasAnUnknownOutcome() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         awaitHandled();
         TIME.timePasses(Duration.ofSeconds(10));
-        asker.expectMessage(new ControllerReply.OutcomeUnknown());
+        replies.expectMessage(new ControllerReply.OutcomeUnknown());
 
         // The command commits after all. The caller has already received its reply.
         commit(proposal);
         commit(nextClaim());
         create("orders", 10_000);
-        asker.expectMessage(new ControllerReply.TopicExists("orders"));
+        replies.expectMessage(new ControllerReply.TopicExists("orders"));
     }
 
     /** Otherwise a request to add one partition would add one for each attempt. */
     @Test
     void newClaimFencesAProposalWithAnUnknownOutcome() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         commit(nextProposal());
-        asker.expectMessageClass(ControllerReply.TopicCreated.class);
+        replies.expectMessageClass(ControllerReply.TopicCreated.class);
         growOrders();
         MetadataReplica.Propose late = nextProposal();
         late.replyTo().tell(new ProposalOutcome.OutcomeUnknown(late.requestId()));
-        asker.expectMessage(new ControllerReply.OutcomeUnknown());
+        replies.expectMessage(new ControllerReply.OutcomeUnknown());
         growOrders();
         commit(nextClaim());
         commit(late.command());
         commit(nextProposal());
-        assertThat(asker.expectMessageClass(ControllerReply.TopicAltered.class)
+        assertThat(replies.expectMessageClass(ControllerReply.TopicAltered.class)
                         .topic()
                         .partitionCount())
                 .isEqualTo(3);
@@ -350,12 +358,12 @@ class ControllerTest {
 
     private void growOrders() {
         controller.tell(
-                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 3, List.of(), 10_000, asker.getRef()));
+                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 3, List.of(), 10_000, replies.getRef()));
     }
 
     @Test
     void reclaimDoesNotDeposeANewerController() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose lost = nextProposal();
         committed = committed
@@ -372,22 +380,22 @@ class ControllerTest {
 
     @Test
     void outcomeIsUnknownWhenTheMetadataLeaderIsLost() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         proposal.replyTo().tell(new ProposalOutcome.OutcomeUnknown(proposal.requestId()));
 
-        asker.expectMessage(new ControllerReply.OutcomeUnknown());
+        replies.expectMessage(new ControllerReply.OutcomeUnknown());
     }
 
     @Test
     void metadataReplicaFailureIsReportedToTheCaller() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         proposal.replyTo().tell(new ProposalOutcome.ReplicaFailed(proposal.requestId(), "fsync failed"));
 
-        assertThat(asker.expectMessageClass(ControllerReply.Unavailable.class).problem())
+        assertThat(replies.expectMessageClass(ControllerReply.Unavailable.class).problem())
                 .contains("fsync failed");
     }
 
@@ -395,14 +403,14 @@ class ControllerTest {
 
     @Test
     void controllerStepsDownWhenItSeesANewerEpoch() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         create("waiting", 10_000);
         MetadataReplica.Propose proposal = nextProposal();
         commit(new MetadataCommand.ClaimController(1, 2, "c"));
 
-        asker.expectMessage(new ControllerReply.OutcomeUnknown());
-        asker.expectMessageClass(ControllerReply.Unavailable.class);
+        replies.expectMessage(new ControllerReply.OutcomeUnknown());
+        replies.expectMessageClass(ControllerReply.Unavailable.class);
         assertThat(describe().phase()).isEqualTo("FENCED");
         commit(proposal);
         assertThat(committed.topics()).isEmpty();
@@ -410,22 +418,22 @@ class ControllerTest {
 
     @Test
     void controllerStepsDownOnAStaleResultBeforeItsViewCatchesUp() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         committed = committed
                 .apply(committed.appliedIndex() + 1, new MetadataCommand.ClaimController(1, 2, "c"))
                 .next();
         create("orders", 10_000);
         commitElsewhere(nextProposal());
 
-        asker.expectMessageClass(ControllerReply.Unavailable.class);
+        replies.expectMessageClass(ControllerReply.Unavailable.class);
         create("orders", 10_000);
-        asker.expectMessageClass(ControllerReply.Unavailable.class);
+        replies.expectMessageClass(ControllerReply.Unavailable.class);
         metadata.expectNoMessage();
     }
 
     @Test
     void deposedControllerClaimsAgainAfterThePause() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         commit(new MetadataCommand.ClaimController(1, 2, "c"));
         assertThat(describe().phase()).isEqualTo("FENCED");
         TIME.expectNoMessageFor(SETTINGS.deposedPause().minusMillis(1), metadata);
@@ -438,37 +446,37 @@ class ControllerTest {
 
     @Test
     void stoppingRepliesToAllPendingRequests() {
-        rule(1, 2, 3);
+        activate(1, 2, 3);
         create("orders", 10_000);
         create("waiting", 10_000);
         nextProposal();
         controller.tell(ControllerCommand.Stop.INSTANCE);
 
-        asker.expectMessage(new ControllerReply.OutcomeUnknown());
-        asker.expectMessageClass(ControllerReply.Unavailable.class);
-        asker.expectTerminated(controller);
+        replies.expectMessage(new ControllerReply.OutcomeUnknown());
+        replies.expectMessageClass(ControllerReply.Unavailable.class);
+        replies.expectTerminated(controller);
     }
 
     // Reassignments
 
     /** Activates the controller with brokers 1, 2 and 3, and creates three partitions on brokers 1 and 2. */
-    private void ruleWithOrders() {
-        rule(1, 2, 3);
+    private void activateWithOrders() {
+        activate(1, 2, 3);
         awaitHandled();
         commit(Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2), List.of(2, 1))));
     }
 
     private void drain(int broker) {
         controller.tell(
-                new ControllerCommand.SetBrokerState(broker, BrokerState.DRAINING, false, 10_000, asker.getRef()));
+                new ControllerCommand.SetBrokerState(broker, BrokerState.DRAINING, false, 10_000, replies.getRef()));
     }
 
-    private MetadataCommand.ReassignPartitions nextMoves(MetadataReplica.Propose proposal) {
+    private MetadataCommand.ReassignPartitions reassignmentsOf(MetadataReplica.Propose proposal) {
         return (MetadataCommand.ReassignPartitions) proposal.command();
     }
 
     /** Reports a completed reassignment, as the partition's leader would. */
-    private void reportMoved(int partition) {
+    private void reportReassigned(int partition) {
         TopicMetadata orders = committed.topic("orders").orElseThrow();
         controller.tell(new ControllerCommand.CompleteReassignments(
                 List.of(new MetadataCommand.PartitionReassigned(
@@ -477,10 +485,10 @@ class ControllerTest {
                         partition,
                         orders.reassignment(partition).orElseThrow().index())),
                 10_000,
-                asker.getRef()));
+                replies.getRef()));
     }
 
-    private void passSeconds(int seconds) {
+    private void advanceSeconds(int seconds) {
         for (int i = 0; i < seconds; i++) {
             now = now.plus(SECOND);
             TIME.timePasses(SECOND);
@@ -490,31 +498,31 @@ class ControllerTest {
 
     @Test
     void drainReassignsAFewPartitionsAtATimeUntilTheBrokerIsEmpty() {
-        ruleWithOrders();
+        activateWithOrders();
         drain(2);
         commit(nextProposal());
-        assertThat(asker.expectMessageClass(ControllerReply.MovePlan.class).moves())
+        assertThat(replies.expectMessageClass(ControllerReply.MovePlan.class).moves())
                 .hasSize(3);
 
         MetadataReplica.Propose first = nextProposal();
-        assertThat(nextMoves(first).partitions()).hasSize(2);
+        assertThat(reassignmentsOf(first).partitions()).hasSize(2);
         commit(first);
         awaitHandled();
         metadata.expectNoMessage();
 
         for (int partition : new int[] {1, 0}) {
-            reportMoved(partition);
+            reportReassigned(partition);
             commit(nextProposal());
-            asker.expectMessageClass(ControllerReply.Changed.class);
+            replies.expectMessageClass(ControllerReply.Changed.class);
             if (partition == 1) {
                 commit(nextProposal()); // the third reassignment starts once the first has completed
             }
         }
-        reportMoved(2);
+        reportReassigned(2);
         commit(nextProposal());
-        asker.expectMessageClass(ControllerReply.Changed.class);
+        replies.expectMessageClass(ControllerReply.Changed.class);
         assertThat(committed.replicasOn(2)).isZero();
-        passSeconds(3);
+        advanceSeconds(3);
         metadata.expectNoMessage();
         assertThat(describe().decisions())
                 .anySatisfy(decision -> assertThat(decision.request()).contains("broker 2 is drained"));
@@ -522,30 +530,30 @@ class ControllerTest {
 
     @Test
     void raisedReassignmentLimitAppliesAtTheNextCheck() {
-        ruleWithOrders();
+        activateWithOrders();
         commit(new MetadataCommand.SetBrokerState(1, 2, BrokerState.DRAINING));
         awaitHandled();
-        passSeconds(1);
+        advanceSeconds(1);
         MetadataReplica.Propose first = nextProposal();
-        assertThat(nextMoves(first).partitions()).hasSize(2);
+        assertThat(reassignmentsOf(first).partitions()).hasSize(2);
         commit(first);
         awaitHandled();
-        passSeconds(1);
+        advanceSeconds(1);
         metadata.expectNoMessage();
 
-        settings = SETTINGS.withMoves(new ControllerSettings.Moves(SECOND, 3, Duration.ofSeconds(10), false, 3));
-        passSeconds(1);
-        assertThat(nextMoves(nextProposal()).partitions()).hasSize(1);
+        settings = SETTINGS.withReassignments(new ControllerSettings.ReassignmentSettings(SECOND, 3, Duration.ofSeconds(10), false, 3));
+        advanceSeconds(1);
+        assertThat(reassignmentsOf(nextProposal()).partitions()).hasSize(1);
     }
 
     @Test
     void nextControllerResumesADrain() {
-        ruleWithOrders();
+        activateWithOrders();
         commit(new MetadataCommand.SetBrokerState(1, 2, BrokerState.DRAINING));
         awaitHandled();
-        passSeconds(1);
+        advanceSeconds(1);
         MetadataReplica.Propose lost = nextProposal(); // this controller's last proposal
-        assertThat(nextMoves(lost).partitions()).hasSize(2);
+        assertThat(reassignmentsOf(lost).partitions()).hasSize(2);
         KIT.stop(controller);
 
         ActorRef<ControllerCommand> next = KIT.spawn(Controller.create(
@@ -553,51 +561,51 @@ class ControllerTest {
         commit(nextClaim());
         MetadataReplica.Propose again = nextProposal();
         assertThat(again.command().epoch()).isEqualTo(2);
-        assertThat(nextMoves(again).partitions()).isEqualTo(nextMoves(lost).partitions());
+        assertThat(reassignmentsOf(again).partitions()).isEqualTo(reassignmentsOf(lost).partitions());
         KIT.stop(next);
     }
 
     @Test
     void reassignmentsWithAnUnknownOutcomeAreProposedAgain() {
-        ruleWithOrders();
+        activateWithOrders();
         commit(new MetadataCommand.SetBrokerState(1, 2, BrokerState.DRAINING));
         awaitHandled();
-        passSeconds(1);
+        advanceSeconds(1);
         nextProposal();
-        passSeconds(4);
+        advanceSeconds(4);
         metadata.expectNoMessage();
-        passSeconds(1);
+        advanceSeconds(1);
         commit(nextClaim());
-        assertThat(nextMoves(nextProposal()).partitions()).hasSize(2);
+        assertThat(reassignmentsOf(nextProposal()).partitions()).hasSize(2);
     }
 
     @Test
     void reassignmentsAreRetriedOnceTheMetadataHasALeader() {
-        ruleWithOrders();
+        activateWithOrders();
         commit(new MetadataCommand.SetBrokerState(1, 2, BrokerState.DRAINING));
         awaitHandled();
-        passSeconds(1);
-        MetadataReplica.Propose refused = nextProposal();
-        refused.replyTo().tell(new ProposalOutcome.NoLeader(refused.requestId()));
+        advanceSeconds(1);
+        MetadataReplica.Propose rejected = nextProposal();
+        rejected.replyTo().tell(new ProposalOutcome.NoLeader(rejected.requestId()));
         awaitHandled();
-        passSeconds(1);
-        assertThat(nextMoves(nextProposal()).partitions()).hasSize(2);
+        advanceSeconds(1);
+        assertThat(reassignmentsOf(nextProposal()).partitions()).hasSize(2);
     }
 
     private ControllerReply.ReplicasPlanned rebalance(
-            ActorRef<ControllerCommand> asked, ControllerCommand.RebalanceReplicas.Mode mode) {
-        asked.tell(new ControllerCommand.RebalanceReplicas(mode, 10_000, asker.getRef()));
+            ActorRef<ControllerCommand> target, ControllerCommand.RebalanceReplicas.Mode mode) {
+        target.tell(new ControllerCommand.RebalanceReplicas(mode, 10_000, replies.getRef()));
         if (mode != ControllerCommand.RebalanceReplicas.Mode.DRY_RUN) {
             MetadataReplica.Propose proposal = nextProposal();
             assertThat(proposal.command()).isInstanceOf(MetadataCommand.SetRebalancing.class);
             commit(proposal);
         }
-        return asker.expectMessageClass(ControllerReply.ReplicasPlanned.class);
+        return replies.expectMessageClass(ControllerReply.ReplicasPlanned.class);
     }
 
     @Test
     void rebalanceRunsInBatchesAndSurvivesFailoverUntilStopped() {
-        ruleWithOrders();
+        activateWithOrders();
         commit(Samples.createTopic(
                 1,
                 "more",
@@ -606,31 +614,31 @@ class ControllerTest {
         ControllerReply.ReplicasPlanned plan = rebalance(controller, ControllerCommand.RebalanceReplicas.Mode.DRY_RUN);
         assertThat(plan.moves()).hasSize(6);
         assertThat(plan.advised()).isTrue();
-        passSeconds(1);
+        advanceSeconds(1);
         metadata.expectNoMessage();
 
         assertThat(rebalance(controller, ControllerCommand.RebalanceReplicas.Mode.BEGIN)
                         .moves())
                 .isEqualTo(plan.moves());
         MetadataReplica.Propose first = nextProposal();
-        assertThat(nextMoves(first).partitions())
+        assertThat(reassignmentsOf(first).partitions())
                 .hasSize(2)
                 .allMatch(move -> move.cause() == ReassignmentCause.BALANCE
                         && move.target().contains(3));
         commit(first);
-        passSeconds(2);
+        advanceSeconds(2);
         metadata.expectNoMessage();
         KIT.stop(controller);
 
         ActorRef<ControllerCommand> next = KIT.spawn(Controller.create(
                 3, metadata.getRef()::tell, NoReplicas.INSTANCE, view, liveness, configuration, () -> "c", clock));
         commit(nextClaim());
-        long begun = committed.appliedIndex() - 1;
+        long startIndex = committed.appliedIndex() - 1;
         commit(new MetadataCommand.CompleteReassignments(
                 2,
-                nextMoves(first).partitions().stream()
+                reassignmentsOf(first).partitions().stream()
                         .map(done -> new MetadataCommand.PartitionReassigned(
-                                done.topic(), done.topicId(), done.partition(), begun))
+                                done.topic(), done.topicId(), done.partition(), startIndex))
                         .toList()));
         assertThat(describe(next).replicaBalance()).isEqualTo("rebalancing");
         assertThat(rebalance(next, ControllerCommand.RebalanceReplicas.Mode.DRY_RUN)
@@ -642,21 +650,21 @@ class ControllerTest {
             describe(next);
         }
         MetadataReplica.Propose more = nextProposal();
-        assertThat(nextMoves(more).partitions())
+        assertThat(reassignmentsOf(more).partitions())
                 .as("resumes even though no reassignment was in progress")
                 .hasSize(2);
         commit(more);
 
         rebalance(next, ControllerCommand.RebalanceReplicas.Mode.STOP);
         assertThat(describe(next).replicaBalance()).doesNotContain("rebalancing");
-        MetadataReplica.Propose back = nextProposal();
-        assertThat(nextMoves(back).partitions())
+        MetadataReplica.Propose rollback = nextProposal();
+        assertThat(reassignmentsOf(rollback).partitions())
                 .hasSize(2)
                 .extracting(move -> move.target())
-                .isEqualTo(nextMoves(more).partitions().stream()
+                .isEqualTo(reassignmentsOf(more).partitions().stream()
                         .map(move -> committed.topic(move.topic()).orElseThrow().replicas(move.partition()))
                         .toList());
-        commit(back);
+        commit(rollback);
         now = now.plus(SECOND);
         TIME.timePasses(SECOND);
         metadata.expectNoMessage();
@@ -665,7 +673,7 @@ class ControllerTest {
 
     @Test
     void autoRebalanceStartsAfterASustainedImbalance() {
-        ControllerSettings.Moves moves = SETTINGS.moves();
+        ControllerSettings.ReassignmentSettings moves = SETTINGS.reassignments();
         KIT.stop(controller);
         nextClaim();
         ActorRef<ControllerCommand> automatic = KIT.spawn(Controller.create(
@@ -674,8 +682,8 @@ class ControllerTest {
                 NoReplicas.INSTANCE,
                 view,
                 liveness,
-                Samples.configuration(() -> SETTINGS.withMoves(new ControllerSettings.Moves(
-                        moves.lookEvery(), moves.perBrokerMax(), moves.replacementDelay(), true, 3))),
+                Samples.configuration(() -> SETTINGS.withReassignments(new ControllerSettings.ReassignmentSettings(
+                        moves.checkInterval(), moves.perBrokerMax(), moves.replacementDelay(), true, 3))),
                 () -> "c",
                 clock));
         commit(nextClaim());
@@ -700,22 +708,22 @@ class ControllerTest {
         describe(automatic);
         now = now.plus(SECOND);
         TIME.timePasses(SECOND);
-        assertThat(nextMoves(nextProposal()).partitions()).hasSize(2);
+        assertThat(reassignmentsOf(nextProposal()).partitions()).hasSize(2);
         KIT.stop(automatic);
     }
 
     @Test
     void replicasOfALostBrokerAreReplaced() {
-        ruleWithOrders();
+        activateWithOrders();
         commit(Samples.createTopic(1, "safe", 3, List.of(List.of(1, 2, 3))));
         register(4);
         commit(nextProposal());
-        asker.expectMessageClass(ControllerReply.BrokerRegistered.class);
+        replies.expectMessageClass(ControllerReply.BrokerRegistered.class);
         liveness.publish(Samples.live(1, 3, 4));
-        passSeconds(10);
+        advanceSeconds(10);
         metadata.expectNoMessage();
-        passSeconds(1);
-        MetadataCommand.ReassignPartitions moves = nextMoves(nextProposal());
+        advanceSeconds(1);
+        MetadataCommand.ReassignPartitions moves = reassignmentsOf(nextProposal());
         assertThat(moves.partitions())
                 .as("the partitions of orders have lost their majority")
                 .containsExactly(new MetadataCommand.PartitionTarget(
@@ -731,9 +739,9 @@ class ControllerTest {
     @Test
     void descriptionListsRecentDecisionsAndTheirOutcomes() {
         assertThat(describe().phase()).isEqualTo("CLAIMING");
-        rule(1);
+        activate(1);
         create("a/b", 10_000);
-        asker.expectMessageClass(ControllerReply.InvalidTopicName.class);
+        replies.expectMessageClass(ControllerReply.InvalidTopicName.class);
         ControllerReply.Description description = describe();
 
         assertThat(description.epoch()).isEqualTo(1);
@@ -744,28 +752,28 @@ class ControllerTest {
         assertThat(description.decisions().get(0).outcome()).contains("refused: the name 'a/b'");
         for (int i = 0; i < SETTINGS.decisionsKept(); i++) {
             create("__" + i, 10_000);
-            asker.receiveMessage();
+            replies.receiveMessage();
         }
         assertThat(describe().decisions()).hasSize(SETTINGS.decisionsKept());
     }
 
     private void create(String topic, long timeoutMillis) {
         controller.tell(
-                new ControllerCommand.CreateTopic(topic, 2, 1, List.of(), Map.of(), timeoutMillis, asker.getRef()));
+                new ControllerCommand.CreateTopic(topic, 2, 1, List.of(), Map.of(), timeoutMillis, replies.getRef()));
     }
 
     private void register(int broker) {
         controller.tell(new ControllerCommand.RegisterBroker(
-                Optional.empty(), false, "member-" + broker, broker(broker), 10_000, asker.getRef()));
+                Optional.empty(), false, "member-" + broker, broker(broker), 10_000, replies.getRef()));
     }
 
     /** Commits the controller's claim, and makes these brokers registered and alive. */
-    private void rule(int... brokers) {
+    private void activate(int... brokers) {
         commit(nextClaim());
         for (int broker : brokers) {
             register(broker);
             commit(nextProposal());
-            asker.expectMessage(new ControllerReply.BrokerRegistered("c", committed.appliedIndex()));
+            replies.expectMessage(new ControllerReply.BrokerRegistered("c", committed.appliedIndex()));
         }
         liveness.publish(Samples.live(brokers));
     }
@@ -785,14 +793,14 @@ class ControllerTest {
         Applied applied = committed.apply(committed.appliedIndex() + 1, proposal.command());
         committed = applied.next();
         publish();
-        answer(proposal, applied);
+        respond(proposal, applied);
     }
 
     /** Replies to the proposal before the local view reflects it. */
     private void commitElsewhere(MetadataReplica.Propose proposal) {
         Applied applied = committed.apply(committed.appliedIndex() + 1, proposal.command());
         committed = applied.next();
-        answer(proposal, applied);
+        respond(proposal, applied);
     }
 
     /** Commits a command from another proposer. */
@@ -801,7 +809,7 @@ class ControllerTest {
         publish();
     }
 
-    private void answer(MetadataReplica.Propose proposal, Applied applied) {
+    private void respond(MetadataReplica.Propose proposal, Applied applied) {
         proposal.replyTo()
                 .tell(new ProposalOutcome.Applied(
                         proposal.requestId(), applied.next().appliedIndex(), applied.result()));

@@ -20,7 +20,7 @@ class MutatedClusterTest {
 
     private static final String CLUSTER = "io.millrace.controller.metadata.ClusterMetadata";
     private static final String TOPIC = "io.millrace.controller.metadata.TopicMetadata";
-    private static final String HARD_STATE = "io.millrace.partition.raft.HardState";
+    private static final String HARD_STATE = "io.millrace.partition.raft.message.HardState";
 
     record Mutant(String name, List<Patch> patches) {
         @Override
@@ -33,9 +33,9 @@ class MutatedClusterTest {
             new Mutant(
                     "a surplus voter is never demoted",
                     List.of(new Patch(
-                            "io.millrace.partition.raft.Relocation",
-                            "if (!isOneTooMany()) {",
-                            "if (!isOneTooMany() || keepsLearners) {"))),
+                            "io.millrace.partition.raft.membership.ReassignmentPlanner",
+                            "if (!hasSurplusVoter()) {",
+                            "if (!hasSurplusVoter() || keepsLearners) {"))),
             new Mutant(
                     "commands from a superseded controller are applied",
                     List.of(
@@ -48,7 +48,7 @@ class MutatedClusterTest {
                     List.of(new Patch(
                             TOPIC,
                             "return replicas(partition).contains(brokerId)\n",
-                            "return wanted(partition).contains(brokerId)\n"))),
+                            "return targetReplicas(partition).contains(brokerId)\n"))),
             new Mutant(
                     "a replica whose broker lost its disk votes immediately",
                     List.of(new Patch(

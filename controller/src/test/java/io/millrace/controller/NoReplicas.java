@@ -1,15 +1,15 @@
 package io.millrace.controller;
 
-import io.millrace.partition.replica.PeerRouter;
-import io.millrace.partition.replica.ReplicaId;
-import io.millrace.partition.replica.ReplicaMessage;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 
 /** A router for which no broker is reachable. */
-enum NoReplicas implements PeerRouter {
+public enum NoReplicas implements PeerRouter {
     INSTANCE;
 
     @Override
-    public boolean tell(ReplicaId to, ReplicaMessage message) {
+    public boolean send(ReplicaId to, ReplicaMessage message) {
         return false;
     }
 

@@ -1,5 +1,6 @@
 package io.millrace.controller;
 
+import io.millrace.controller.api.ControllerReply;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
 

@@ -1,5 +1,9 @@
 package io.millrace.controller;
 
+import io.millrace.controller.reassignment.ReassignmentDecisions;
+import io.millrace.controller.reassignment.AutoReassignments;
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.api.ControllerResult;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
@@ -76,9 +80,9 @@ class PurityTest {
                     ControllerDecisions.class,
                     ControllerResult.class,
                     LiveBrokers.class,
-                    MoveDecisions.class,
-                    NamedBrokers.class,
-                    UnaskedMoves.class))
+                    ReassignmentDecisions.class,
+                    ManualAssignmentValidator.class,
+                    AutoReassignments.class))
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("akka..", "java.time..", "java.nio..", "java.util.concurrent..");

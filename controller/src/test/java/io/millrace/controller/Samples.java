@@ -1,5 +1,8 @@
 package io.millrace.controller;
 
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.config.BrokerConfiguration;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
@@ -50,8 +53,8 @@ public final class Samples {
     }
 
     public static BrokerRegistration withCapacity(int id, double capacity) {
-        BrokerRegistration usual = broker(id);
-        return new BrokerRegistration(id, usual.directoryId(), usual.client(), usual.http(), usual.rack(), capacity);
+        BrokerRegistration base = broker(id);
+        return new BrokerRegistration(id, base.directoryId(), base.client(), base.http(), base.rack(), capacity);
     }
 
     public static MetadataCommand.RegisterBroker register(long epoch, int broker) {
@@ -89,18 +92,18 @@ public final class Samples {
             }
 
             @Override
-            public Optional<String> problemWithName(String name) {
+            public Optional<String> validateName(String name) {
                 return name.equals("fixed") ? Optional.of("fixed needs a restart") : Optional.empty();
             }
 
             @Override
-            public boolean isOfController(String name) {
+            public boolean isControllerSetting(String name) {
                 return name.equals("of-controller");
             }
 
             @Override
-            public Optional<String> problemWith(Map<String, String> given) {
-                return given.containsValue("bad") ? Optional.of(given + " is bad") : Optional.empty();
+            public Optional<String> validate(Map<String, String> overrides) {
+                return overrides.containsValue("bad") ? Optional.of(overrides + " is bad") : Optional.empty();
             }
         };
     }

@@ -1,5 +1,8 @@
 package io.millrace.controller;
 
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.PartitionLoad;
@@ -30,14 +33,14 @@ import org.jspecify.annotations.Nullable;
  * One incarnation of a simulated broker. It models {@code ReplicaManager}, {@link MetadataReplica} and the cluster
  * singleton, using only its own metadata replica and its own view of reachability.
  */
-final class SimulatedBroker implements SimulatedBrokers.Software {
+final class SimulatedBroker implements SimulatedBrokers.BrokerProcess {
     /** The time until a silent broker counts as unreachable. It counts as reachable again immediately. */
-    private static final long PATIENCE_MILLIS = 2_000;
+    private static final long UNREACHABLE_AFTER_MILLIS = 2_000;
 
-    private static final long AGAIN_MILLIS = 1_000;
+    private static final long PERIODIC_INTERVAL_MILLIS = 1_000;
 
     /** The reassignment that was last sent, and the replica incarnation that received it. */
-    private record Told(long index, int life) {}
+    private record SentTarget(long index, int incarnation) {}
 
     private final int id;
     private final ClusterSimulation cluster;
@@ -48,19 +51,19 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
     /** Whether the metadata has been up to date at some point in this incarnation. */
     private boolean caughtUp;
 
-    private int lifeCaughtUp;
+    private int caughtUpIncarnation;
 
     private final Map<Integer, Long> reachedMillis = new HashMap<>();
-    private final Map<SimulatedGroup, Told> targets = new HashMap<>();
-    private final Set<MetadataCommand.PartitionReassigned> reportedMoves = new LinkedHashSet<>();
+    private final Map<SimulatedGroup, SentTarget> targets = new HashMap<>();
+    private final Set<MetadataCommand.PartitionReassigned> reportedReassignments = new LinkedHashSet<>();
     /** The release times of delayed proposals, by command number. */
-    private final Map<Long, Long> held = new TreeMap<>();
+    private final Map<Long, Long> delayedProposals = new TreeMap<>();
 
     /** The brokers to reply to, by command number. */
-    private final Map<Long, Integer> taken = new TreeMap<>();
+    private final Map<Long, Integer> acceptedProposals = new TreeMap<>();
 
     private @Nullable SimulatedController controller;
-    private long againMillis;
+    private long lastPeriodicMillis;
 
     SimulatedBroker(int id, ClusterSimulation cluster) {
         this.id = id;
@@ -86,30 +89,30 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
         if (!group.isRunBy(id)) {
             group.run(id);
         }
-        lookAround();
+        updateReachability();
         readMetadata();
         runController();
-        passOn();
-        answerProposals();
-        boolean again = nowMillis() - againMillis >= AGAIN_MILLIS;
-        if (again) {
-            againMillis = nowMillis();
+        forwardProposals();
+        replyToProposals();
+        boolean runPeriodic = nowMillis() - lastPeriodicMillis >= PERIODIC_INTERVAL_MILLIS;
+        if (runPeriodic) {
+            lastPeriodicMillis = nowMillis();
             updateMembers();
         }
         if (caughtUp) {
-            replicas();
+            reconcileReplicas();
         }
-        if (again) {
+        if (runPeriodic) {
             register();
             repeatOldReports();
-            reportMoves();
+            reportReassignments();
             reportLoad();
         }
     }
 
     // Other brokers
 
-    private void lookAround() {
+    private void updateReachability() {
         for (int other : cluster.brokerIds()) {
             if (brokers.canReach(id, other) || !reachedMillis.containsKey(other)) {
                 reachedMillis.put(other, nowMillis());
@@ -120,7 +123,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
     private NavigableSet<Integer> reachable() {
         NavigableSet<Integer> reachable = new TreeSet<>();
         reachedMillis.forEach((other, millis) -> {
-            if (nowMillis() - millis < PATIENCE_MILLIS) {
+            if (nowMillis() - millis < UNREACHABLE_AFTER_MILLIS) {
                 reachable.add(other);
             }
         });
@@ -139,7 +142,7 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
                         .thenComparing(Comparator.naturalOrder()));
     }
 
-    private void tellController(Consumer<SimulatedBroker> message) {
+    private void sendToController(Consumer<SimulatedBroker> message) {
         controllerAt().ifPresent(at -> brokers.send(id, at, message));
     }
 
@@ -155,19 +158,19 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
     }
 
     /** Stops the controller. A new one starts immediately, without the old one's state. */
-    void endController() {
+    void stopController() {
         controller = null;
     }
 
     /** Passes a request to the local controller, or drops it if there is none. */
-    void ask(ControllerCommand.Request request) {
+    void handleRequest(ControllerCommand.Request request) {
         if (controller != null) {
-            controller.ask(request);
+            controller.handleRequest(request);
         }
     }
 
-    private void askController(ControllerCommand.Request request) {
-        tellController(broker -> broker.ask(request));
+    private void sendRequest(ControllerCommand.Request request) {
+        sendToController(broker -> broker.handleRequest(request));
     }
 
     // Metadata
@@ -175,14 +178,14 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
     /** Updates the local metadata as {@link MetadataReplica} would publish it. */
     private void readMetadata() {
         Optional<CommandHistory.Machine> replica = group.stateOn(id).map(CommandHistory.Machine.class::cast);
-        boolean knowsAll = replica.filter(CommandHistory.Machine::knowsAll).isPresent();
-        if (knowsAll) {
-            lifeCaughtUp = group.lives(id);
+        boolean isCurrent = replica.filter(CommandHistory.Machine::isCaughtUp).isPresent();
+        if (isCurrent) {
+            caughtUpIncarnation = group.startCount(id);
         }
-        if (lifeCaughtUp == group.lives(id) || !caughtUp) {
+        if (caughtUpIncarnation == group.startCount(id) || !caughtUp) {
             replica.ifPresent(state -> metadata = state.metadata());
         }
-        caughtUp |= knowsAll;
+        caughtUp |= isCurrent;
     }
 
     private void updateMembers() {
@@ -195,44 +198,44 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
     long propose(SimulatedController by, MetadataCommand command) {
         long number = group.nextValue();
         cluster.commands().propose(number, by, command);
-        held.put(number, nowMillis() + cluster.proposalDelayMillis());
-        passOn();
+        delayedProposals.put(number, nowMillis() + cluster.proposalDelayMillis());
+        forwardProposals();
         return number;
     }
 
     /** Forwards proposals to the metadata leader. Some are delayed until after another controller has taken over. */
-    private void passOn() {
+    private void forwardProposals() {
         OptionalInt leader = group.leaderKnownTo(id);
-        held.entrySet().removeIf(proposal -> {
+        delayedProposals.entrySet().removeIf(proposal -> {
             long number = proposal.getKey();
             boolean isDue = nowMillis() >= proposal.getValue();
             if (isDue && leader.isPresent()) {
-                brokers.send(id, leader.getAsInt(), broker -> broker.take(number, id));
+                brokers.send(id, leader.getAsInt(), broker -> broker.acceptProposal(number, id));
             }
             return isDue;
         });
     }
 
-    private void take(long number, int asker) {
+    private void acceptProposal(long number, int proposerBroker) {
         if (group.isServedBy(id)) {
-            taken.put(number, asker);
+            acceptedProposals.put(number, proposerBroker);
             group.append(id, number);
         }
     }
 
-    private void answerProposals() {
-        taken.entrySet().removeIf(proposal -> {
+    private void replyToProposals() {
+        acceptedProposals.entrySet().removeIf(proposal -> {
             long number = proposal.getKey();
             Optional<CommandHistory.Outcome> outcome =
                     cluster.commands().outcomeOf(number).filter(known -> known.index() <= metadata.appliedIndex());
-            outcome.ifPresent(known -> brokers.send(id, proposal.getValue(), broker -> broker.answered(number, known)));
+            outcome.ifPresent(known -> brokers.send(id, proposal.getValue(), broker -> broker.onOutcome(number, known)));
             return outcome.isPresent();
         });
     }
 
-    private void answered(long number, CommandHistory.Outcome outcome) {
+    private void onOutcome(long number, CommandHistory.Outcome outcome) {
         if (controller != null) {
-            controller.answered(number, outcome);
+            controller.onOutcome(number, outcome);
         }
     }
 
@@ -248,34 +251,34 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
 
     private void register() {
         if (!isRegistered()) {
-            askController(new ControllerCommand.RegisterBroker(
+            sendRequest(new ControllerCommand.RegisterBroker(
                     Optional.empty(), false, "member-" + id, registration(), 1_000, NoReplies.REF));
         }
     }
 
     /** Runs the replicas that the metadata assigns to this broker, and deletes the others. */
-    private void replicas() {
+    private void reconcileReplicas() {
         cluster.groups().forEach((name, replica) -> {
             Optional<TopicMetadata> topic = name.topicIn(metadata);
             boolean isHere =
-                    topic.filter(known -> known.isOn(id, name.partition())).isPresent();
+                    topic.filter(known -> known.hasReplicaOn(id, name.partition())).isPresent();
             if (isHere && isRegistered()) {
                 if (!replica.isRunBy(id)) {
                     replica.run(id);
                 }
                 topic.flatMap(known -> known.reassignment(name.partition()))
                         .ifPresent(
-                                wish -> tell(replica, wish, topic.orElseThrow().wanted(name.partition())));
+                                reassignment -> sendTarget(replica, reassignment, topic.orElseThrow().targetReplicas(name.partition())));
             } else if (!isHere && name.topicId() <= metadata.appliedIndex() && replica.isOnDiskOf(id)) {
                 replica.delete(id);
             }
         });
     }
 
-    private void tell(SimulatedGroup replica, Reassignment wish, List<Integer> brokersWanted) {
-        Told now = new Told(wish.index(), replica.lives(id));
+    private void sendTarget(SimulatedGroup replica, Reassignment reassignment, List<Integer> targetBrokers) {
+        SentTarget now = new SentTarget(reassignment.index(), replica.startCount(id));
         if (!now.equals(targets.put(replica, now))) {
-            replica.tellTarget(id, brokersWanted);
+            replica.setTarget(id, targetBrokers);
         }
     }
 
@@ -295,36 +298,36 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
                 led.entrySet().stream()
                         .map(topic -> new TopicLoad(topic.getKey(), topic.getValue()))
                         .toList());
-        tellController(broker -> broker.reported(load));
+        sendToController(broker -> broker.onLoadReport(load));
     }
 
-    private void reported(BrokerLoad load) {
+    private void onLoadReport(BrokerLoad load) {
         if (controller != null) {
-            controller.reported(load);
+            controller.onLoadReport(load);
         }
     }
 
     /** Starts a leadership transfer for the controller. */
-    void handOver(LeaderMove move) {
-        cluster.leaderIsMoved();
+    void transferLeadership(LeaderMove move) {
+        cluster.countLeaderTransfer();
         SimulatedGroup moved =
                 cluster.groups().get(new ClusterSimulation.GroupName(move.topic(), move.topicId(), move.partition()));
         if (moved != null) {
-            brokers.send(id, move.from(), broker -> moved.tellToHandOver(move.from(), move.to()));
+            brokers.send(id, move.from(), broker -> moved.transferLeadership(move.from(), move.to()));
         }
     }
 
     /** Reports the completed reassignments of the partitions led here. */
-    private void reportMoves() {
+    private void reportReassignments() {
         List<MetadataCommand.PartitionReassigned> done = new ArrayList<>();
         cluster.groups().forEach((name, replica) -> name.topicIn(metadata)
                 .flatMap(topic -> topic.reassignment(name.partition()))
-                .filter(wish -> wish.target().isPresent()
+                .filter(reassignment -> reassignment.target().isPresent()
                         && replica.settledOn(id)
-                                .equals(Optional.of(Set.copyOf(wish.target().get()))))
-                .ifPresent(wish -> done.add(new MetadataCommand.PartitionReassigned(
-                        name.topic(), name.topicId(), name.partition(), wish.index()))));
-        reportedMoves.addAll(done);
+                                .equals(Optional.of(Set.copyOf(reassignment.target().get()))))
+                .ifPresent(reassignment -> done.add(new MetadataCommand.PartitionReassigned(
+                        name.topic(), name.topicId(), name.partition(), reassignment.index()))));
+        reportedReassignments.addAll(done);
         report(done);
     }
 
@@ -333,21 +336,21 @@ final class SimulatedBroker implements SimulatedBrokers.Software {
      * arrive late or twice.
      */
     private void repeatOldReports() {
-        List<MetadataCommand.PartitionReassigned> overtaken = reportedMoves.stream()
+        List<MetadataCommand.PartitionReassigned> superseded = reportedReassignments.stream()
                 .filter(done -> metadata.topic(done.topic())
                         .filter(topic -> topic.id() == done.topicId())
                         .flatMap(topic -> topic.reassignment(done.partition()))
-                        .filter(wish ->
-                                wish.index() > done.index() && wish.target().isPresent())
+                        .filter(reassignment ->
+                                reassignment.index() > done.index() && reassignment.target().isPresent())
                         .isPresent())
                 .toList();
-        overtaken.forEach(reportedMoves::remove);
-        report(overtaken);
+        superseded.forEach(reportedReassignments::remove);
+        report(superseded);
     }
 
     private void report(List<MetadataCommand.PartitionReassigned> done) {
         if (!done.isEmpty()) {
-            askController(new ControllerCommand.CompleteReassignments(done, 1_000, NoReplies.REF));
+            sendRequest(new ControllerCommand.CompleteReassignments(done, 1_000, NoReplies.REF));
         }
     }
 }

@@ -1,12 +1,19 @@
 package io.millrace.controller;
 
+import io.millrace.controller.reassignment.ReplicaBalanceManager;
+import io.millrace.controller.reassignment.AutoReassignments;
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.liveness.BrokerDowntimeTracker;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.balance.BalanceHistory;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderBalancer;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.LoadReport;
-import io.millrace.controller.balance.Situation;
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
@@ -24,7 +31,7 @@ import java.util.TreeMap;
  */
 final class SimulatedController {
 
-    private static final long ANSWER_MILLIS_MAX = 1_500;
+    private static final long PROPOSAL_TIMEOUT_MILLIS = 1_500;
     private static final long DEPOSED_MILLIS = 3_000;
     private static final long CYCLE_MILLIS = 2_000;
     private static final BalancerSettings LEADERS = new BalancerSettings(0.15, 3, 3_000, 10_000, 5_000);
@@ -40,12 +47,12 @@ final class SimulatedController {
     private final String name;
     private final ControllerSettings settings;
     private final ControllerDecisions decisions;
-    private final AbsentBrokers absent = new AbsentBrokers();
-    private final ReplicaBalance balance;
+    private final BrokerDowntimeTracker downtime = new BrokerDowntimeTracker();
+    private final ReplicaBalanceManager balance;
     private final Deque<ControllerCommand.Request> waiting = new ArrayDeque<>();
 
     private final NavigableMap<Integer, LoadReport> reports = new TreeMap<>();
-    private BalanceHistory leaderMoves = BalanceHistory.begunAt(0);
+    private BalanceHistory balanceHistory = BalanceHistory.startedAt(0);
     private LiveBrokers lastSeen = LiveBrokers.NONE;
 
     private Phase phase = Phase.CLAIMING;
@@ -59,34 +66,34 @@ final class SimulatedController {
 
     private long proposedMillis;
     private long deposedMillis;
-    private long lookedMillis;
+    private long lastCheckMillis;
     private long cycleMillis;
 
     /** @param incarnation distinguishes it from other controllers on the same broker */
-    SimulatedController(SimulatedBroker broker, long life, int quorumSize) {
-        this.settings = ControllerSettings.DEFAULT.withMoves(
-                new ControllerSettings.Moves(Duration.ofMillis(500), 3, Duration.ofSeconds(8), false, quorumSize));
+    SimulatedController(SimulatedBroker broker, long incarnation, int quorumSize) {
+        this.settings = ControllerSettings.DEFAULT.withReassignments(
+                new ControllerSettings.ReassignmentSettings(Duration.ofMillis(500), 3, Duration.ofSeconds(8), false, quorumSize));
         this.decisions = new ControllerDecisions(100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> settings));
-        this.balance = new ReplicaBalance(settings::moves);
+        this.balance = new ReplicaBalanceManager(settings::reassignments);
         this.broker = broker;
-        this.name = "controller " + broker.id() + "." + life;
+        this.name = "controller " + broker.id() + "." + incarnation;
     }
 
     /** Queues a request, or drops it if the controller is deposed or its queue is full. */
-    void ask(ControllerCommand.Request request) {
+    void handleRequest(ControllerCommand.Request request) {
         if (phase != Phase.FENCED && waiting.size() < WAITING_MAX) {
             waiting.add(request);
         }
     }
 
-    void reported(BrokerLoad load) {
+    void onLoadReport(BrokerLoad load) {
         reports.put(load.brokerId(), new LoadReport(load, broker.nowMillis()));
     }
 
     void tick() {
         ClusterMetadata metadata = broker.metadata();
         long now = broker.nowMillis();
-        if (proposal != 0 && now - proposedMillis >= ANSWER_MILLIS_MAX) {
+        if (proposal != 0 && now - proposedMillis >= PROPOSAL_TIMEOUT_MILLIS) {
             proposal = 0; // timed out; the metadata will show the outcome
         }
         if (phase == Phase.FENCED && now - deposedMillis >= DEPOSED_MILLIS) {
@@ -98,16 +105,16 @@ final class SimulatedController {
         } else if (phase == Phase.ACTIVE && metadata.controllerEpoch() > epoch) {
             depose();
         } else if (phase == Phase.ACTIVE) {
-            rule(metadata, now);
+            runActive(metadata, now);
         }
     }
 
-    private void rule(ClusterMetadata metadata, long now) {
+    private void runActive(ClusterMetadata metadata, long now) {
         LiveBrokers live = broker.live();
-        boolean looks = now - lookedMillis >= settings.moves().lookEvery().toMillis();
-        if (looks) {
-            lookedMillis = now;
-            absent.look(metadata.knownBrokers(), live.ids(), now);
+        boolean isCheckTime = now - lastCheckMillis >= settings.reassignments().checkInterval().toMillis();
+        if (isCheckTime) {
+            lastCheckMillis = now;
+            downtime.update(metadata.knownBrokers(), live.ids(), now);
         }
         if (now - cycleMillis >= CYCLE_MILLIS && metadata.controllerEpoch() == epoch) {
             cycleMillis = now;
@@ -125,32 +132,32 @@ final class SimulatedController {
             if (decision instanceof ControllerResult.Submit submit) {
                 propose(submit.command());
             }
-        } else if (looks) {
+        } else if (isCheckTime) {
             Set<Integer> lost =
-                    absent.awayFor(settings.moves().replacementDelay().toMillis());
-            UnaskedMoves.next(metadata, live, lost, settings.moves(), balance)
+                    downtime.downForAtLeast(settings.reassignments().replacementDelay().toMillis());
+            AutoReassignments.next(metadata, live, lost, settings.reassignments(), balance)
                     .ifPresent(step -> propose(step.command()));
         }
     }
 
-    private Situation situation(ClusterMetadata metadata, LiveBrokers live) {
-        return new Situation(metadata, live.ids(), metadata.draining(), reports, broker.nowMillis());
+    private BalancerInput balancerInput(ClusterMetadata metadata, LiveBrokers live) {
+        return new BalancerInput(metadata, live.ids(), metadata.draining(), reports, broker.nowMillis());
     }
 
     private ReplicaWeights weights(ClusterMetadata metadata, LiveBrokers live) {
-        return ReplicaWeights.of(situation(metadata, live));
+        return ReplicaWeights.of(balancerInput(metadata, live));
     }
 
     private void balanceLeaders(ClusterMetadata metadata, LiveBrokers live) {
         if (!live.equals(lastSeen)) {
             lastSeen = live;
-            leaderMoves = leaderMoves.withBrokersChanged(broker.nowMillis());
+            balanceHistory = balanceHistory.withBrokersChanged(broker.nowMillis());
         }
-        LeaderBalancer.Plan plan = LeaderBalancer.plan(situation(metadata, live), leaderMoves, LEADERS);
-        leaderMoves = plan.history();
+        LeaderBalancer.Plan plan = LeaderBalancer.plan(balancerInput(metadata, live), balanceHistory, LEADERS);
+        balanceHistory = plan.history();
         for (LeaderMove move : plan.moves()) {
-            leaderMoves = leaderMoves.withMoved(move.id(), broker.nowMillis());
-            broker.handOver(move);
+            balanceHistory = balanceHistory.withMoved(move.id(), broker.nowMillis());
+            broker.transferLeadership(move);
         }
     }
 
@@ -160,7 +167,7 @@ final class SimulatedController {
     }
 
     /** Handles the outcome of one of its commands, as applied on the metadata leader. */
-    void answered(long number, CommandHistory.Outcome outcome) {
+    void onOutcome(long number, CommandHistory.Outcome outcome) {
         if (number != proposal) {
             return; // the proposal has already timed out
         }
@@ -168,7 +175,7 @@ final class SimulatedController {
         if (outcome.result() instanceof MetadataResult.Claimed claimed) {
             phase = Phase.ACTIVE;
             epoch = claimed.epoch();
-            absent.forget();
+            downtime.reset();
         } else if (outcome.result() instanceof MetadataResult.StaleController stale) {
             currentEpoch = stale.currentEpoch();
             if (phase == Phase.ACTIVE) {
@@ -183,7 +190,7 @@ final class SimulatedController {
         deposedMillis = broker.nowMillis();
         waiting.clear();
         proposal = 0;
-        balance.forget();
+        balance.reset();
     }
 
     @Override

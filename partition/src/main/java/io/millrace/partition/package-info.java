@@ -12,7 +12,7 @@
  * </pre>
  *
  * <p>Code either decides or performs. Pure packages decide, without actors, threads, clocks or I/O, so a simulation
- * can replay them from a seed. Start reading at {@code replica.PartitionActor} or {@code raft.core.RaftCore}.
+ * can replay them from a seed. Start reading at {@code io.millrace.partition.replica.PartitionActor} or {@code io.millrace.partition.raft.core.RaftCore}.
  */
 @NullMarked
 package io.millrace.partition;

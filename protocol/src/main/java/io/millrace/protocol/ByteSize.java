@@ -9,7 +9,7 @@ public final class ByteSize {
     private ByteSize() {}
 
     /** Formats a size, for example {@code 75.5 GiB}, {@code 512 MiB} or {@code 17 bytes}. */
-    public static String text(long bytes) {
+    public static String format(long bytes) {
         int unit = 0;
         double number = bytes;
         while (number >= 1024 && unit < UNITS.length - 1) {

@@ -27,7 +27,7 @@ public final class TopicName {
      * Validates the name and returns an error message for the user, or empty if the name is valid. Internal names are
      * valid.
      */
-    public static Optional<String> problemWith(String name) {
+    public static Optional<String> validationError(String name) {
         if (name.isEmpty()) {
             return Optional.of("a topic name must not be empty");
         }
@@ -39,15 +39,15 @@ public final class TopicName {
         }
         for (int i = 0; i < name.length(); i++) {
             if (!isAllowed(name.charAt(i))) {
-                return Optional.of("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has " + shown(name.codePointAt(i)) + " at index " + i);
+                return Optional.of("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has " + describeCodePoint(name.codePointAt(i)) + " at index " + i);
             }
         }
         return Optional.empty();
     }
 
-    /** Like {@link #problemWith}, but also rejects internal names. Used when a user creates a topic. */
-    public static Optional<String> problemWithCreating(String name) {
-        Optional<String> problem = problemWith(name);
+    /** Like {@link #validationError}, but also rejects internal names. Used when a user creates a topic. */
+    public static Optional<String> validationErrorForCreate(String name) {
+        Optional<String> problem = validationError(name);
         if (problem.isEmpty() && isInternal(name)) {
             return Optional.of("topic names that begin with '" + INTERNAL_PREFIX + "' are reserved: '" + name + "'");
         }
@@ -62,7 +62,7 @@ public final class TopicName {
      * Formats a character so that it is safe for terminals and logs: printable ASCII as is, anything else as a code
      * point.
      */
-    private static String shown(int codePoint) {
+    private static String describeCodePoint(int codePoint) {
         return codePoint >= ' ' && codePoint <= '~'
                 ? "'" + Character.toString(codePoint) + "'"
                 : String.format("U+%04X", codePoint);

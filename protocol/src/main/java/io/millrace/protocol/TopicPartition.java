@@ -18,7 +18,7 @@ public record TopicPartition(String topic, int partition) implements Comparable<
      * @throws IllegalArgumentException if the name is invalid or the number is negative
      */
     public TopicPartition {
-        TopicName.problemWith(topic).ifPresent(problem -> {
+        TopicName.validationError(topic).ifPresent(problem -> {
             throw new IllegalArgumentException(problem);
         });
         if (partition < 0) {

@@ -17,6 +17,6 @@ class ByteSizeTest {
         "9223372036854775807, 8388608 TiB"
     })
     void formatsSizesInConfigurationUnits(long bytes, String text) {
-        assertThat(ByteSize.text(bytes)).isEqualTo(text);
+        assertThat(ByteSize.format(bytes)).isEqualTo(text);
     }
 }

@@ -20,13 +20,13 @@ class IdentifiersTest {
     @Property(tries = 500)
     void topicNameValidationMatchesKafka(
             @ForAll @StringLength(max = 4) @Chars({'a', 'Z', '9', '.', '_', '-', ' ', '/', 'ä'}) String name) {
-        assertThat(TopicName.problemWith(name).isEmpty()).isEqualTo(kafkaAccepts(name));
+        assertThat(TopicName.validationError(name).isEmpty()).isEqualTo(kafkaAccepts(name));
     }
 
     @Test
     void topicNameHasAtMost249Characters() {
-        assertThat(TopicName.problemWith("x".repeat(249))).isEmpty();
-        assertThat(TopicName.problemWith("x".repeat(250)))
+        assertThat(TopicName.validationError("x".repeat(249))).isEmpty();
+        assertThat(TopicName.validationError("x".repeat(250)))
                 .contains("a topic name must have at most 249 characters, but has 250");
         assertThat(kafkaAccepts("x".repeat(249))).isTrue();
         assertThat(kafkaAccepts("x".repeat(250))).isFalse();
@@ -34,24 +34,24 @@ class IdentifiersTest {
 
     @Test
     void invalidTopicNameHasSpecificErrorMessage() {
-        assertThat(TopicName.problemWith("")).contains("a topic name must not be empty");
-        assertThat(TopicName.problemWith("..")).contains("a topic must not be named '.' or '..'");
-        assertThat(TopicName.problemWith("a/b"))
+        assertThat(TopicName.validationError("")).contains("a topic name must not be empty");
+        assertThat(TopicName.validationError("..")).contains("a topic must not be named '.' or '..'");
+        assertThat(TopicName.validationError("a/b"))
                 .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has '/' at index 1");
-        assertThat(TopicName.problemWith("a\u001bb"))
+        assertThat(TopicName.validationError("a\u001bb"))
                 .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has U+001B at index 1");
-        assertThat(TopicName.problemWith("\uD83D\uDE00"))
+        assertThat(TopicName.validationError("\uD83D\uDE00"))
                 .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has U+1F600 at index 0");
     }
 
     @Test
     void usersCannotCreateInternalTopics() {
-        assertThat(TopicName.problemWith("__metadata")).isEmpty();
+        assertThat(TopicName.validationError("__metadata")).isEmpty();
         assertThat(TopicName.isInternal("__metadata")).isTrue();
-        assertThat(TopicName.problemWithCreating("__metadata"))
+        assertThat(TopicName.validationErrorForCreate("__metadata"))
                 .contains("topic names that begin with '__' are reserved: '__metadata'");
-        assertThat(TopicName.problemWithCreating("_metadata")).isEmpty();
-        assertThat(TopicName.problemWithCreating("")).contains("a topic name must not be empty");
+        assertThat(TopicName.validationErrorForCreate("_metadata")).isEmpty();
+        assertThat(TopicName.validationErrorForCreate("")).contains("a topic name must not be empty");
     }
 
     @Property(tries = 300)

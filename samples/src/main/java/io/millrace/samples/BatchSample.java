@@ -1,7 +1,7 @@
 package io.millrace.samples;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.producer.BatchMode;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -51,9 +51,9 @@ public final class BatchSample {
         for (int i = 0; i < results.size(); i++) {
             if (!(results.get(i) instanceof SendResult.Failed failed)) {
                 written++;
-            } else if (failed.failure().reason() != FailureReason.BATCH_ABORTED) {
+            } else if (failed.exception().errorCode() != ErrorCode.BATCH_ABORTED) {
                 System.out.println(mode + ": record " + i + " failed with "
-                        + failed.failure().reason());
+                        + failed.exception().errorCode());
                 Sample.require(i == TOO_LARGE, "only the large record is invalid");
             }
         }

@@ -27,13 +27,13 @@ public final class CallbackSample {
             for (int i = 0; i < RECORDS; i++) {
                 Bytes value = Bytes.utf8("measurement " + i);
                 // The callback runs on one of the client's threads. Keep it short and never block in it.
-                producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("sensor-" + i % 100), value), (position, failure) -> {
-                    if (failure == null) {
+                producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("sensor-" + i % 100), value), (metadata, exception) -> {
+                    if (exception == null) {
                         written.incrementAndGet();
                         bytes.addAndGet(value.size());
                     } else {
                         failed.incrementAndGet();
-                        System.err.println("send failed: " + failure.getMessage());
+                        System.err.println("send failed: " + exception.getMessage());
                     }
                 });
             }

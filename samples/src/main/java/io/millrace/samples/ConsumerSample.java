@@ -37,7 +37,7 @@ public final class ConsumerSample {
             while (read < RECORDS) {
                 for (ConsumerRecord record : consumer.poll(Duration.ofSeconds(1))) {
                     if (read++ == 0) {
-                        System.out.println("first: " + record.partition() + " at " + record.offset());
+                        System.out.println("first: " + record.topicPartition() + " at " + record.offset());
                     }
                 }
             }

@@ -30,7 +30,7 @@ public final class FollowerReadSample {
                 IntStream.range(0, RECORDS)
                         .mapToObj(i -> ProducerRecord.of(TOPIC, Bytes.utf8("page view " + i)))
                         .toList());
-        try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withAnyReplica(true))) {
+        try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withFollowerRead(true))) {
             consumer.assign(consumer.partitionsOf(TOPIC));
             consumer.assignment().forEach(partition -> consumer.seek(partition, before));
             int read = 0;

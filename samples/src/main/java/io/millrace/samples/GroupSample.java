@@ -29,9 +29,9 @@ public final class GroupSample {
         Sample.createTopic(client, TOPIC, 4);
         ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup("sample-group");
         try (Consumer first = client.newConsumer(settings)) {
-            first.subscribe(Set.of(TOPIC), says("first"));
+            first.subscribe(Set.of(TOPIC), loggingListener("first"));
             try (Consumer second = client.newConsumer(settings)) {
-                second.subscribe(Set.of(TOPIC), says("second"));
+                second.subscribe(Set.of(TOPIC), loggingListener("second"));
                 int earlier = 0; // records left by an interrupted run; always handle what poll returns
                 while (first.assignment().size() != 2 || second.assignment().size() != 2) {
                     earlier += first.poll(Duration.ofMillis(10)).size();
@@ -59,15 +59,15 @@ public final class GroupSample {
         }
     }
 
-    private static RebalanceListener says(String name) {
+    private static RebalanceListener loggingListener(String name) {
         return new RebalanceListener() {
             @Override
-            public void onAssigned(Set<TopicPartition> partitions) {
+            public void onPartitionsAssigned(Set<TopicPartition> partitions) {
                 System.out.println(name + " was assigned " + partitions);
             }
 
             @Override
-            public void onRevoked(Set<TopicPartition> partitions) {
+            public void onPartitionsRevoked(Set<TopicPartition> partitions) {
                 System.out.println(name + " released " + partitions);
             }
         };

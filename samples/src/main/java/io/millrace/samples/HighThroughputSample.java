@@ -29,22 +29,22 @@ public final class HighThroughputSample {
                 .withLinger(Duration.ofMillis(5)) // lets a partial batch wait for more records
                 .withCompression(BatchCompression.LZ4)
                 .withBufferBytesMax(64 << 20); // send blocks when this much is unacknowledged
-        long begun = System.nanoTime();
+        long startNanos = System.nanoTime();
         ProducerStats stats;
         try (Producer producer = client.newProducer(settings)) {
             for (int i = 0; i < RECORDS; i++) {
                 String value = "{\"id\":" + i + ",\"state\":\"on its way\",\"lines\":[\"mill\",\"race\",\"wheel\"]}";
                 producer.send(
-                        ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), Bytes.utf8(value)), (position, failure) -> {
-                            if (failure != null) {
-                                System.err.println("send failed: " + failure.getMessage());
+                        ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), Bytes.utf8(value)), (metadata, exception) -> {
+                            if (exception != null) {
+                                System.err.println("send failed: " + exception.getMessage());
                             }
                         });
             }
             producer.flush();
             stats = producer.stats();
         }
-        double seconds = (System.nanoTime() - begun) / 1e9;
+        double seconds = (System.nanoTime() - startNanos) / 1e9;
         System.out.printf(
                 Locale.ROOT,
                 "%,d records acknowledged in %.1f s: %,.0f records/s, including JVM warm-up%n",

@@ -63,9 +63,9 @@ public final class IdempotentRetrySample {
         try {
             broker.produce(request(producer, 9, "ten"));
             throw new IllegalStateException("the broker accepted a sequence gap");
-        } catch (StatusRuntimeException refused) {
+        } catch (StatusRuntimeException rejected) {
             System.out.println(
-                    "a sequence gap is rejected: " + refused.getStatus().getDescription());
+                    "a sequence gap is rejected: " + rejected.getStatus().getDescription());
         }
     }
 

@@ -26,7 +26,7 @@ public final class ManualCommitSample {
     private static final String TOPIC = "sample-manual-commit";
     private static final TopicPartition PARTITION = new TopicPartition(TOPIC, 0);
     private static final ConsumerSettings SETTINGS = ConsumerSettings.DEFAULT.withGroup(
-            GroupSettings.of("sample-manual-commit").withAutoCommit(Duration.ZERO));
+            GroupSettings.of("sample-manual-commit").withAutoCommitInterval(Duration.ZERO));
 
     private ManualCommitSample() {}
 

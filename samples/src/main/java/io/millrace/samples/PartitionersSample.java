@@ -23,7 +23,7 @@ public final class PartitionersSample {
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, PARTITIONS);
         try (Producer producer = client.newProducer()) {
-            int explicit = producer.sendSync(record("anything").toPartition(3)).partition();
+            int explicit = producer.sendSync(record("anything").withPartition(3)).partition();
             System.out.println("explicit partition: " + explicit);
             Sample.require(explicit == 3, "a record goes to its explicit partition");
 
@@ -43,7 +43,7 @@ public final class PartitionersSample {
             Sample.require(used.size() == PARTITIONS, "records without a key are spread across all partitions");
         }
 
-        ProducerHooks byLength = ProducerHooks.NONE.withChooser((record, partitions) -> {
+        ProducerHooks byLength = ProducerHooks.NONE.withPartitioner((record, partitions) -> {
             Bytes value = record.value();
             return value == null ? 0 : value.size() % partitions;
         });

@@ -5,7 +5,7 @@ import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
 import java.util.ArrayList;
@@ -27,7 +27,7 @@ public final class QuickstartSample {
         Sample.createTopic(client, TOPIC, 1);
 
         // send returns immediately and records are batched. Each future completes when its record is durable.
-        List<CompletableFuture<RecordPosition>> sent = new ArrayList<>();
+        List<CompletableFuture<RecordMetadata>> sent = new ArrayList<>();
         try (Producer producer = client.newProducer()) {
             for (int i = 0; i < RECORDS; i++) {
                 sent.add(producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("key-" + i), Bytes.utf8("value-" + i))));

@@ -2,7 +2,7 @@ package io.millrace.samples;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.PartitionReader;
@@ -39,7 +39,7 @@ final class Sample {
         try {
             client.admin().createTopic(name, partitions, Admin.REPLICATION_FACTOR_DEFAULT);
         } catch (MillraceException e) {
-            if (e.reason() != FailureReason.TOPIC_ALREADY_EXISTS) {
+            if (e.errorCode() != ErrorCode.TOPIC_ALREADY_EXISTS) {
                 throw e;
             }
         }
@@ -76,9 +76,9 @@ final class Sample {
     }
 
     /** Throws if the condition is false, which ends the sample with exit status 1. */
-    static void require(boolean isSo, String what) {
-        if (!isSo) {
-            throw new IllegalStateException("check failed: " + what);
+    static void require(boolean condition, String description) {
+        if (!condition) {
+            throw new IllegalStateException("check failed: " + description);
         }
     }
 }

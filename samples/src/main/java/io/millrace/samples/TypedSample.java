@@ -51,8 +51,8 @@ public final class TypedSample {
                 } catch (RecordDeserializationException e) {
                     // The consumer stays at this record until the application decides to skip it.
                     ConsumerRecord malformed = e.record();
-                    System.out.println("Skipping offset " + malformed.offset() + " of " + malformed.partition());
-                    consumer.seek(malformed.partition(), malformed.offset() + 1);
+                    System.out.println("Skipping offset " + malformed.offset() + " of " + malformed.topicPartition());
+                    consumer.seek(malformed.topicPartition(), malformed.offset() + 1);
                     skipped++;
                 }
             }

@@ -56,12 +56,12 @@ public final class EmbeddedCluster implements AutoCloseable {
     /** The share of the heap for the caches of all brokers together. The application under test needs memory too. */
     private static final int CACHE_HEAP_PERCENT = 20;
     /** Generous, because test machines are often busy. */
-    private static final Duration READY_WITHIN = Duration.ofMinutes(2);
+    private static final Duration READY_TIMEOUT = Duration.ofMinutes(2);
 
     private static final int PORT_MIN = 10_240;
     private static final int PORT_MAX = 32_000;
     /** The ports reserved by open clusters. Another cluster must not take a port that is reserved but not bound yet. */
-    private static final Set<Integer> PORTS_GIVEN = ConcurrentHashMap.newKeySet();
+    private static final Set<Integer> RESERVED_PORTS = ConcurrentHashMap.newKeySet();
 
     private final Path directory;
     private final List<Integer> ports = new ArrayList<>();
@@ -128,7 +128,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      */
     public String bootstrap() {
         return settings.values().stream()
-                .map(broker -> broker.frontDoor().address().toString())
+                .map(broker -> broker.clientListener().address().toString())
                 .collect(Collectors.joining(","));
     }
 
@@ -190,12 +190,12 @@ public final class EmbeddedCluster implements AutoCloseable {
                         .toArray(CompletableFuture[]::new))
                 .join();
         running.clear();
-        ports.forEach(PORTS_GIVEN::remove);
+        ports.forEach(RESERVED_PORTS::remove);
         delete(directory);
     }
 
     private void configure(int brokers, Map<String, String> overrides) {
-        takeFreePorts(brokers * PORTS_PER_BROKER);
+        reservePorts(brokers * PORTS_PER_BROKER);
         String seeds = IntStream.range(0, brokers)
                 .mapToObj(i -> "127.0.0.1:" + ports.get(i * PORTS_PER_BROKER))
                 .collect(Collectors.joining(","));
@@ -203,24 +203,24 @@ public final class EmbeddedCluster implements AutoCloseable {
                 IntStream.rangeClosed(1, brokers).mapToObj(Integer::toString).collect(Collectors.joining(","));
         for (int id = 1; id <= brokers; id++) {
             int first = (id - 1) * PORTS_PER_BROKER;
-            Map<String, String> own = new HashMap<>();
-            own.put("millrace.broker-id", Integer.toString(id));
-            own.put("millrace.data-dir", directory.resolve("broker-" + id).toString());
-            own.put("millrace.cluster.seeds", brokers == 1 ? "" : seeds); // a single broker needs no seeds
-            own.put("millrace.cluster.metadata-voters", voters);
-            own.put("millrace.http.port", Integer.toString(ports.get(first)));
-            own.put("millrace.cluster.port", Integer.toString(ports.get(first + 1)));
-            own.put("millrace.client.port", Integer.toString(ports.get(first + 2)));
+            Map<String, String> managed = new HashMap<>();
+            managed.put("millrace.broker-id", Integer.toString(id));
+            managed.put("millrace.data-dir", directory.resolve("broker-" + id).toString());
+            managed.put("millrace.cluster.seeds", brokers == 1 ? "" : seeds); // a single broker needs no seeds
+            managed.put("millrace.cluster.metadata-voters", voters);
+            managed.put("millrace.http.port", Integer.toString(ports.get(first)));
+            managed.put("millrace.cluster.port", Integer.toString(ports.get(first + 1)));
+            managed.put("millrace.client.port", Integer.toString(ports.get(first + 2)));
             // Ports chosen by the OS could collide with the other reserved ports.
-            own.put("millrace.cluster.replication-port", Integer.toString(ports.get(first + 3)));
-            own.put("millrace.client.native-port", Integer.toString(ports.get(first + 4)));
-            TreeSet<String> taken = new TreeSet<>(own.keySet());
-            taken.retainAll(overrides.keySet());
-            if (!taken.isEmpty()) {
-                throw new IllegalArgumentException("cannot override " + taken + ": the embedded cluster manages these settings");
+            managed.put("millrace.cluster.replication-port", Integer.toString(ports.get(first + 3)));
+            managed.put("millrace.client.native-port", Integer.toString(ports.get(first + 4)));
+            TreeSet<String> conflict = new TreeSet<>(managed.keySet());
+            conflict.retainAll(overrides.keySet());
+            if (!conflict.isEmpty()) {
+                throw new IllegalArgumentException("cannot override " + conflict + ": the embedded cluster manages these settings");
             }
             Map<String, String> all = new HashMap<>(overrides);
-            all.putAll(own);
+            all.putAll(managed);
             all.putIfAbsent("millrace.cache-heap-percent", Integer.toString(CACHE_HEAP_PERCENT / brokers));
             all.putIfAbsent("millrace.cluster.bootstrap-delay", "0"); // there is no existing cluster to discover
             settings.put(id, SettingsLoader.load(Optional.empty(), Map.of(), all));
@@ -233,14 +233,14 @@ public final class EmbeddedCluster implements AutoCloseable {
     }
 
     private void awaitReady() {
-        long giveUpNanos = System.nanoTime() + READY_WITHIN.toNanos();
+        long deadlineNanos = System.nanoTime() + READY_TIMEOUT.toNanos();
         for (Map.Entry<Integer, Broker> entry : running.entrySet()) {
             Broker broker = entry.getValue();
             CompletableFuture<Void> ready = broker.whenReady().toCompletableFuture();
-            CompletableFuture<Broker.Ended> ended = broker.whenEnded().toCompletableFuture();
+            CompletableFuture<Broker.Termination> ended = broker.whenTerminated().toCompletableFuture();
             try {
                 var unused = CompletableFuture.anyOf(ready, ended)
-                        .get(giveUpNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
+                        .get(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new IllegalStateException("interrupted while waiting for the cluster to start", e);
@@ -255,7 +255,7 @@ public final class EmbeddedCluster implements AutoCloseable {
         }
     }
 
-    private static String reasonOf(CompletableFuture<Broker.Ended> ended) {
+    private static String reasonOf(CompletableFuture<Broker.Termination> ended) {
         return ended.join().reason();
     }
 
@@ -271,17 +271,17 @@ public final class EmbeddedCluster implements AutoCloseable {
      * Reserves free ports below the ephemeral range, so that outgoing connections cannot take the ports of a stopped
      * broker.
      */
-    private void takeFreePorts(int count) {
+    private void reservePorts(int count) {
         Random random = new Random();
         List<ServerSocket> open = new ArrayList<>();
         try {
             while (ports.size() < count) {
                 int port = random.nextInt(PORT_MIN, PORT_MAX);
-                if (PORTS_GIVEN.add(port)) {
+                if (RESERVED_PORTS.add(port)) {
                     try {
                         open.add(new ServerSocket(port, 1, InetAddress.getLoopbackAddress()));
                         ports.add(port);
-                    } catch (BindException taken) {
+                    } catch (BindException conflict) {
                         // in use by another process; try the next port
                     }
                 }

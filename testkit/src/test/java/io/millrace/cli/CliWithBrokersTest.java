@@ -251,7 +251,7 @@ class CliWithBrokersTest {
 
     private static Consumer memberThatNeverCommits(String group, String topic) {
         Consumer consumer = client.newConsumer(
-                ConsumerSettings.DEFAULT.withGroup(GroupSettings.of(group).withAutoCommit(Duration.ZERO)));
+                ConsumerSettings.DEFAULT.withGroup(GroupSettings.of(group).withAutoCommitInterval(Duration.ZERO)));
         consumer.subscribe(List.of(topic));
         while (consumer.assignment().isEmpty()) {
             consumer.poll(Duration.ofMillis(50));

@@ -27,16 +27,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests the Java consumer against real brokers. */
 @Tag("slow")
 class ConsumingTest {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** Three partitions are written and read while each broker in turn is stopped. */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void everyRecordIsReadOnceAndInOrderDespiteLeaderFailover(boolean anyReplica) {
+    void everyRecordIsReadOnceAndInOrderDespiteLeaderFailover(boolean followerRead) {
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer();
-                Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withAnyReplica(anyReplica))) {
+                Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withFollowerRead(followerRead))) {
             client.admin().createTopic("orders", 3, Admin.REPLICATION_FACTOR_DEFAULT);
             consumer.assign(consumer.partitionsOf("orders"));
             List<ConsumerRecord> records = new ArrayList<>();
@@ -52,7 +52,7 @@ class ConsumingTest {
             assertThat(records).hasSize((int) written);
             Map<TopicPartition, List<Long>> offsets = records.stream()
                     .collect(Collectors.groupingBy(
-                            ConsumerRecord::partition,
+                            ConsumerRecord::topicPartition,
                             Collectors.mapping(ConsumerRecord::offset, Collectors.toList())));
             offsets.values().forEach(each -> assertThat(each)
                     .containsExactlyElementsOf(
@@ -67,7 +67,7 @@ class ConsumingTest {
     private static long write(Producer producer, long from, int count) {
         for (long number = from; number < from + count; number++) {
             var unused = producer.send(
-                    ProducerRecord.of("orders", null, Bytes.utf8("v" + number)).toPartition((int) (number % 3)));
+                    ProducerRecord.of("orders", null, Bytes.utf8("v" + number)).withPartition((int) (number % 3)));
         }
         producer.flush();
         return from + count;
@@ -75,7 +75,7 @@ class ConsumingTest {
 
     private static void read(Consumer consumer, List<ConsumerRecord> into, int count) {
         while (into.size() < count) {
-            List<ConsumerRecord> polled = consumer.poll(PATIENCE);
+            List<ConsumerRecord> polled = consumer.poll(TIMEOUT);
             assertThat(polled).as("after " + into.size()).isNotEmpty();
             into.addAll(polled);
         }
@@ -84,9 +84,9 @@ class ConsumingTest {
     /** Followers learn of a commit a few milliseconds after the producer does. */
     @Test
     void linearizableFollowerFetchSeesAllAcknowledgedRecords() {
-        FetchOptions fresh = FetchOptions.DEFAULT
+        FetchOptions linearizable = FetchOptions.DEFAULT
                 .withWaitMax(Duration.ZERO)
-                .withAnyReplica(true)
+                .withFollowerRead(true)
                 .withLinearizable(true);
         try (EmbeddedCluster cluster = EmbeddedCluster.start(3);
                 MillraceClient client = cluster.client();
@@ -94,7 +94,7 @@ class ConsumingTest {
             client.admin().createTopic("orders", 1, 3);
             for (int written = 1; written <= 20; written++) {
                 producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("x")));
-                assertThat(client.reader("orders", 0).fetch(0, fresh).join().records())
+                assertThat(client.reader("orders", 0).fetch(0, linearizable).join().records())
                         .hasSize(written);
             }
         }
@@ -106,7 +106,7 @@ class ConsumingTest {
         try (EmbeddedCluster cluster = EmbeddedCluster.start();
                 MillraceClient client = cluster.client();
                 Producer producer = client.newProducer();
-                Consumer longWait = client.newConsumer(settings.withFetchWaitMax(PATIENCE));
+                Consumer longWait = client.newConsumer(settings.withFetchWaitMax(TIMEOUT));
                 Consumer shortWait = client.newConsumer(settings.withFetchWaitMax(Duration.ofMillis(200)))) {
             client.admin().createTopic("orders", 1, Admin.REPLICATION_FACTOR_DEFAULT);
             producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("small")));
@@ -114,11 +114,11 @@ class ConsumingTest {
             shortWait.assign(shortWait.partitionsOf("orders"));
 
             assertThat(longWait.poll(Duration.ZERO)).isEmpty(); // starts fetching
-            assertThat(shortWait.poll(PATIENCE)).hasSize(1);
+            assertThat(shortWait.poll(TIMEOUT)).hasSize(1);
             assertThat(longWait.poll(Duration.ZERO)).isEmpty();
 
             producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("x".repeat(10_000))));
-            assertThat(longWait.poll(PATIENCE.dividedBy(2))).hasSize(2);
+            assertThat(longWait.poll(TIMEOUT.dividedBy(2))).hasSize(2);
         }
     }
 
@@ -138,7 +138,7 @@ class ConsumingTest {
             consumer.assign(List.of(partition));
             for (long at : new long[] {1, 77_000, 76_001, 500_000}) {
                 consumer.seekToTimestamp(at, partition);
-                ConsumerRecord first = consumer.poll(PATIENCE).get(0);
+                ConsumerRecord first = consumer.poll(TIMEOUT).get(0);
                 assertThat(first.timestampMillis()).isEqualTo((at + 999) / 1_000 * 1_000);
             }
         }

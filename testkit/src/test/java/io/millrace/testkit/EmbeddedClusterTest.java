@@ -7,11 +7,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.producer.BatchMode;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.StoredRecord;
@@ -56,8 +56,8 @@ class EmbeddedClusterTest {
             List<ProducerRecord> records = IntStream.range(0, 100)
                     .mapToObj(i -> ProducerRecord.of("payments", Bytes.utf8("k" + i % 7), Bytes.utf8("v" + i)))
                     .toList();
-            List<RecordPosition> first = written(producer.sendBatch(records));
-            assertThat(first).noneMatch(RecordPosition::duplicate);
+            List<RecordMetadata> first = written(producer.sendBatch(records));
+            assertThat(first).noneMatch(RecordMetadata::duplicate);
             int leader = client.admin()
                     .describeTopic("payments")
                     .partitions()
@@ -67,9 +67,9 @@ class EmbeddedClusterTest {
             cluster.stopBroker(leader);
 
             try (Producer another = client.newProducer()) {
-                List<RecordPosition> again = written(another.sendBatch(records));
-                assertThat(again).allMatch(RecordPosition::duplicate);
-                assertThat(again).extracting(RecordPosition::offset).isEqualTo(offsets(first));
+                List<RecordMetadata> again = written(another.sendBatch(records));
+                assertThat(again).allMatch(RecordMetadata::duplicate);
+                assertThat(again).extracting(RecordMetadata::offset).isEqualTo(offsets(first));
             }
             assertThat(client.reader("payments", 0).offsets().join().latest()).isEqualTo(100);
         }
@@ -88,28 +88,28 @@ class EmbeddedClusterTest {
                     producer.sendBatch(List.of(now, now, inMicros, now)).join();
 
             assertThat(results.get(2))
-                    .isInstanceOfSatisfying(SendResult.Failed.class, failed -> assertThat(failed.failure())
+                    .isInstanceOfSatisfying(SendResult.Failed.class, failed -> assertThat(failed.exception())
                             .hasMessageContaining("message.timestamp.after.max.ms"));
             assertThat(client.reader("orders", 0).offsets().join().latest()).isEqualTo(3);
 
             assertThat(producer.sendBatch(List.of(now, inMicros, now), BatchMode.ATOMIC)
                             .join())
-                    .extracting(result -> ((SendResult.Failed) result).failure().reason())
+                    .extracting(result -> ((SendResult.Failed) result).exception().errorCode())
                     .containsExactly(
-                            FailureReason.BATCH_ABORTED, FailureReason.INVALID_REQUEST, FailureReason.BATCH_ABORTED);
+                            ErrorCode.BATCH_ABORTED, ErrorCode.INVALID_REQUEST, ErrorCode.BATCH_ABORTED);
             assertThat(offsets(written(producer.sendBatch(List.of(now, now), BatchMode.ATOMIC))))
                     .containsExactly(3L, 4L);
         }
     }
 
-    private static List<RecordPosition> written(CompletableFuture<List<SendResult>> results) {
+    private static List<RecordMetadata> written(CompletableFuture<List<SendResult>> results) {
         return results.join().stream()
-                .map(result -> ((SendResult.Written) result).position())
+                .map(result -> ((SendResult.Written) result).metadata())
                 .toList();
     }
 
-    private static List<Long> offsets(List<RecordPosition> positions) {
-        return positions.stream().map(RecordPosition::offset).toList();
+    private static List<Long> offsets(List<RecordMetadata> metadata) {
+        return metadata.stream().map(RecordMetadata::offset).toList();
     }
 
     @Test

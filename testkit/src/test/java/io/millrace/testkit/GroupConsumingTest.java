@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 /** Tests group consumers with worker threads against real brokers. */
 @Tag("slow")
 class GroupConsumingTest {
-    private static final long PATIENCE_SECONDS = 120;
+    private static final long TIMEOUT_SECONDS = 120;
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 6;
 
@@ -62,13 +62,13 @@ class GroupConsumingTest {
 
     private Member join(MillraceClient client) {
         Consumer consumer = client.newConsumer(
-                ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("workers").withAutoCommit(Duration.ofMillis(100))));
+                ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofMillis(100))));
         consumer.subscribe(List.of(TOPIC));
         return new Member(
                 consumer,
                 CompletableFuture.runAsync(
                         () -> consumer.forEach(WorkerSettings.DEFAULT.withWorkers(2), record -> {
-                            handled.computeIfAbsent(record.partition(), p -> new ConcurrentLinkedQueue<>())
+                            handled.computeIfAbsent(record.topicPartition(), p -> new ConcurrentLinkedQueue<>())
                                     .add(record.offset());
                             values.add(Objects.requireNonNull(record.value()).toUtf8());
                         }),
@@ -76,9 +76,9 @@ class GroupConsumingTest {
     }
 
     private static void await(BooleanSupplier condition) {
-        long giveUp = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).isLessThan(giveUp);
+            assertThat(System.nanoTime()).isLessThan(deadline);
             Thread.onSpinWait();
         }
     }
@@ -86,7 +86,7 @@ class GroupConsumingTest {
     private static void produce(Producer producer, int from, int to) {
         IntStream.range(from, to).forEach(i -> {
             var unused = producer.send(
-                    ProducerRecord.of(TOPIC, null, Bytes.utf8("v" + i)).toPartition(i % PARTITIONS));
+                    ProducerRecord.of(TOPIC, null, Bytes.utf8("v" + i)).withPartition(i % PARTITIONS));
         });
         producer.flush();
     }
@@ -138,8 +138,8 @@ class GroupConsumingTest {
             members.forEach(Member::leave);
             int each = written / PARTITIONS;
             handled.values().forEach(offsets -> assertThat(offsets).contains(0L, each - 1L));
-            try (Consumer look = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("workers"))) {
-                assertThat(look.committed(look.partitionsOf(TOPIC)).values())
+            try (Consumer observer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("workers"))) {
+                assertThat(observer.committed(observer.partitionsOf(TOPIC)).values())
                         .hasSize(PARTITIONS)
                         .containsOnly(new OffsetAndMetadata(each));
             }

@@ -6,16 +6,16 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.LeaderPlan;
-import io.millrace.client.admin.ReplicaPlan;
+import io.millrace.client.admin.LeaderRebalancePlan;
+import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.TopicPartition;
 import java.net.http.HttpClient;
@@ -40,8 +40,8 @@ import org.junit.jupiter.api.Test;
 class LeaderBalanceTest {
     private static final String TOPIC = "orders";
     private static final int PARTITIONS = 12;
-    private static final long PATIENCE_SECONDS = 120;
-    private static final Map<String, String> QUICK = Map.of(
+    private static final long TIMEOUT_SECONDS = 120;
+    private static final Map<String, String> FAST_BALANCING = Map.of(
             "millrace.leader-balance.report-interval", "250 ms",
             "millrace.leader-balance.cycle-interval", "1 s",
             "millrace.leader-balance.settle-time", "2 s");
@@ -67,19 +67,19 @@ class LeaderBalanceTest {
         return await(() -> leaders(client), condition, counts -> "leader counts by broker: " + counts);
     }
 
-    private static <T> T await(Supplier<T> look, Predicate<T> condition, Function<T, String> told) {
-        long giveUp = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+    private static <T> T await(Supplier<T> probe, Predicate<T> condition, Function<T, String> describe) {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         while (true) {
-            T seen = look.get();
+            T seen = probe.get();
             if (condition.test(seen)) {
                 return seen;
             }
-            assertThat(System.nanoTime()).as(() -> told.apply(seen)).isLessThan(giveUp);
+            assertThat(System.nanoTime()).as(() -> describe.apply(seen)).isLessThan(deadline);
             LockSupport.parkNanos(50_000_000);
         }
     }
 
-    private static boolean areEven(Map<Integer, Integer> counts) {
+    private static boolean areBalanced(Map<Integer, Integer> counts) {
         return counts.values().stream().allMatch(count -> count == PARTITIONS / 3);
     }
 
@@ -94,18 +94,18 @@ class LeaderBalanceTest {
 
     @Test
     void restartedBrokerRegainsItsLeaders() throws Exception {
-        try (EmbeddedCluster cluster = EmbeddedCluster.start(3, QUICK);
+        try (EmbeddedCluster cluster = EmbeddedCluster.start(3, FAST_BALANCING);
                 MillraceClient client = cluster.client()) {
             client.admin().createTopic(TOPIC, PARTITIONS, 3);
             // A broker that started slowly may have lost its preferred elections. The balancer corrects that too.
-            var unused = awaitLeaders(client, LeaderBalanceTest::areEven);
+            var unused = awaitLeaders(client, LeaderBalanceTest::areBalanced);
             cluster.stopBroker(2);
             assertThat(leaders(client)).containsEntry(2, 0);
-            aTopicMayAskForMoreReplicasInSyncAtAnyTime(client);
+            checkMinInSyncReplicasIsDynamic(client);
             cluster.startBroker(2);
             long startedNanos = System.nanoTime();
 
-            unused = awaitLeaders(client, LeaderBalanceTest::areEven);
+            unused = awaitLeaders(client, LeaderBalanceTest::areBalanced);
 
             System.out.printf(
                     "leaders were balanced %d ms after the restart (settle time 2 s, cycle interval 1 s)%n",
@@ -117,13 +117,13 @@ class LeaderBalanceTest {
         }
     }
 
-    private static void aTopicMayAskForMoreReplicasInSyncAtAnyTime(MillraceClient client) {
-        ProducerSettings impatient = ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofSeconds(1));
-        try (Producer producer = client.newProducer(impatient)) {
+    private static void checkMinInSyncReplicasIsDynamic(MillraceClient client) {
+        ProducerSettings shortTimeout = ProducerSettings.DEFAULT.withDeliveryTimeout(Duration.ofSeconds(1));
+        try (Producer producer = client.newProducer(shortTimeout)) {
             Supplier<String> sent = () -> producer.send(
-                            ProducerRecord.of(TOPIC, Bytes.utf8("x")).toPartition(0))
-                    .handle((position, thrown) -> thrown instanceof MillraceException failure
-                            ? failure.reason().name()
+                            ProducerRecord.of(TOPIC, Bytes.utf8("x")).withPartition(0))
+                    .handle((metadata, thrown) -> thrown instanceof MillraceException failure
+                            ? failure.errorCode().name()
                             : "written")
                     .join();
             client.admin().alterTopic(TOPIC, Map.of("min.insync.replicas", "3"), List.of());
@@ -135,10 +135,10 @@ class LeaderBalanceTest {
 
     @Test
     void manualTransfersRebalancingAndDrainWorkOrFailWithTheRightError() {
-        Map<String, String> byHand = Map.of(
+        Map<String, String> manualOnly = Map.of(
                 "millrace.leader-balance.enabled", "off",
                 "millrace.leader-balance.report-interval", "250 ms");
-        try (EmbeddedCluster cluster = EmbeddedCluster.start(3, byHand);
+        try (EmbeddedCluster cluster = EmbeddedCluster.start(3, manualOnly);
                 MillraceClient client = cluster.client()) {
             client.admin().createTopic(TOPIC, PARTITIONS, 3);
             for (int partition = 0; partition < PARTITIONS; partition++) {
@@ -148,12 +148,12 @@ class LeaderBalanceTest {
                     .containsEntry(3, 0);
             client.admin().transferLeader(TOPIC, 0, 1); // broker 1 is already the leader
 
-            LeaderPlan plan = awaitPlan(client);
-            assertThat(plan.moves()).hasSize(8).allMatch(move -> move.from() == 1);
-            assertThat(plan.brokers()).hasSize(3).allMatch(share -> Math.abs(share.after() - 1) < 0.01);
+            LeaderRebalancePlan plan = awaitPlan(client);
+            assertThat(plan.transfers()).hasSize(8).allMatch(move -> move.from() == 1);
+            assertThat(plan.brokers()).hasSize(3).allMatch(load -> Math.abs(load.after() - 1) < 0.01);
             assertThat(leader(client, 0)).hasValue(1);
             client.admin().rebalanceLeaders(false);
-            var unused = awaitLeaders(client, LeaderBalanceTest::areEven);
+            var unused = awaitLeaders(client, LeaderBalanceTest::areBalanced);
 
             client.admin().createTopic("lonely", 1, 1);
             int holder = client.admin()
@@ -162,70 +162,70 @@ class LeaderBalanceTest {
                     .get(0)
                     .replicas()
                     .get(0);
-            refused(client, "lonely", 0, holder % 3 + 1, FailureReason.LEADER_NOT_TRANSFERRED);
-            refused(client, TOPIC, 0, 9, FailureReason.UNKNOWN_BROKER);
-            refused(client, TOPIC, PARTITIONS, 1, FailureReason.UNKNOWN_PARTITION);
-            refused(client, "nothing", 0, 1, FailureReason.UNKNOWN_TOPIC);
+            assertTransferFails(client, "lonely", 0, holder % 3 + 1, ErrorCode.LEADER_NOT_TRANSFERRED);
+            assertTransferFails(client, TOPIC, 0, 9, ErrorCode.UNKNOWN_BROKER);
+            assertTransferFails(client, TOPIC, PARTITIONS, 1, ErrorCode.UNKNOWN_PARTITION);
+            assertTransferFails(client, "nothing", 0, 1, ErrorCode.UNKNOWN_TOPIC);
 
-            replicasOnOneBrokerAreSpread(client);
+            checkReplicaRebalance(client);
             client.admin().deleteTopic(TOPIC); // its three replicas would not fit on the two brokers left after a drain
             client.admin().deleteTopic("lonely");
-            aTopicGetsMoreReplicas(client);
-            whoIsDrainedHandsOverBeforeItsReplicasLeave(client);
+            checkReplicationFactorIncrease(client);
+            checkDrainTransfersLeadershipFirst(client);
         }
     }
 
-    private static void aTopicGetsMoreReplicas(MillraceClient client) {
+    private static void checkReplicationFactorIncrease(MillraceClient client) {
         assertThat(client.admin()
                         .setReplicationFactor("narrow", 2, false, false)
-                        .moves())
+                        .reassignments())
                 .hasSize(6);
         TopicDescription topic = await(
                 () -> client.admin().describeTopic("narrow"),
-                known -> known.partitions().stream()
+                current -> current.partitions().stream()
                         .allMatch(partition -> partition.replicas().size() == 2),
                 TopicDescription::toString);
         assertThat(topic.replicationFactor()).isEqualTo(2);
     }
 
     /** At the lowest throttle, moving the replicas takes several seconds. */
-    private static void whoIsDrainedHandsOverBeforeItsReplicasLeave(MillraceClient client) {
+    private static void checkDrainTransfersLeadershipFirst(MillraceClient client) {
         client.admin().alterBrokerConfig(OptionalInt.empty(), Map.of("reassignment.throttle", "1 MiB"), List.of());
         try (Producer producer = client.newProducer()) {
             for (int i = 0; i < 24_000; i++) {
                 ProducerRecord record = ProducerRecord.of("narrow", Bytes.wrap(new byte[1_000]));
-                CompletableFuture<RecordPosition> unused = producer.send(record.toPartition(i % 6));
+                CompletableFuture<RecordMetadata> unused = producer.send(record.withPartition(i % 6));
             }
         }
         int replicas = client.admin().listBrokers().get(0).replicas();
-        assertThat(client.admin().drainBroker(1, false).moves()).hasSize(replicas);
+        assertThat(client.admin().drainBroker(1, false).reassignments()).hasSize(replicas);
         BrokerListing drained = await(
                 () -> client.admin().listBrokers().get(0), broker -> broker.leaders() == 0, BrokerListing::toString);
         assertThat(drained.replicas()).isEqualTo(replicas);
     }
 
-    private static void replicasOnOneBrokerAreSpread(MillraceClient client) {
+    private static void checkReplicaRebalance(MillraceClient client) {
         client.admin().createTopic("narrow", 6, 1);
         Map<TopicPartition, List<Integer>> toOne = new HashMap<>();
         for (int partition = 0; partition < 6; partition++) {
             toOne.put(new TopicPartition("narrow", partition), List.of(1));
         }
         var unused = client.admin().reassignPartitions(toOne, false);
-        ReplicaPlan plan = awaitPlan(client, known -> known.moves().size() == 4);
-        assertThat(plan.moves()).allMatch(move -> move.from().contains(1));
-        assertThat(plan.advised()).isTrue();
+        ReplicaRebalancePlan plan = awaitPlan(client, current -> current.reassignments().size() == 4);
+        assertThat(plan.reassignments()).allMatch(move -> move.from().contains(1));
+        assertThat(plan.recommended()).isTrue();
 
-        assertThat(client.admin().rebalanceReplicas(false).moves()).hasSize(4);
-        ReplicaPlan even = awaitPlan(
+        assertThat(client.admin().rebalanceReplicas(false).reassignments()).hasSize(4);
+        ReplicaRebalancePlan even = awaitPlan(
                 client,
-                known -> known.moves().isEmpty()
+                current -> current.reassignments().isEmpty()
                         && client.admin().listReassignments().isEmpty());
         assertThat(even.brokers())
-                .extracting(share -> share.before().replicas())
+                .extracting(load -> load.before().replicas())
                 .allMatch(replicas -> replicas >= PARTITIONS + 2 && replicas <= PARTITIONS + 3);
     }
 
-    private static ReplicaPlan awaitPlan(MillraceClient client, Predicate<ReplicaPlan> condition) {
+    private static ReplicaRebalancePlan awaitPlan(MillraceClient client, Predicate<ReplicaRebalancePlan> condition) {
         return await(
                 () -> client.admin().rebalanceReplicas(true),
                 condition,
@@ -233,16 +233,16 @@ class LeaderBalanceTest {
     }
 
     /** Waits for a plan that reflects the current leaders, which the controller learns from the brokers' reports. */
-    private static LeaderPlan awaitPlan(MillraceClient client) {
+    private static LeaderRebalancePlan awaitPlan(MillraceClient client) {
         return await(
                 () -> client.admin().rebalanceLeaders(true),
-                plan -> plan.brokers().stream().anyMatch(share -> share.broker() == 1 && share.before() > 2.9),
-                LeaderPlan::toString);
+                plan -> plan.brokers().stream().anyMatch(load -> load.brokerId() == 1 && load.before() > 2.9),
+                LeaderRebalancePlan::toString);
     }
 
-    private static void refused(MillraceClient client, String topic, int partition, int broker, FailureReason reason) {
+    private static void assertTransferFails(MillraceClient client, String topic, int partition, int broker, ErrorCode reason) {
         assertThatThrownBy(() -> client.admin().transferLeader(topic, partition, broker))
                 .isInstanceOfSatisfying(
-                        MillraceException.class, e -> assertThat(e.reason()).isEqualTo(reason));
+                        MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(reason));
     }
 }

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 @Tag("slow")
 class StreamFailOverTest {
     private static final String TOPIC = "orders";
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** A plain gRPC subscription, as a client in any language would use it. */
     private static final class Stream implements AutoCloseable {
@@ -47,7 +47,7 @@ class StreamFailOverTest {
         Stream(String address, long offset) {
             channel = NettyChannelBuilder.forTarget(address).usePlaintext().build();
             responses = MessageServiceGrpc.newBlockingStub(channel)
-                    .withDeadlineAfter(5 * PATIENCE.toSeconds(), TimeUnit.SECONDS)
+                    .withDeadlineAfter(5 * TIMEOUT.toSeconds(), TimeUnit.SECONDS)
                     .subscribe(SubscribeRequest.newBuilder()
                             .addPartitions(SubscribePartition.newBuilder()
                                     .setTopic(TOPIC)
@@ -135,7 +135,7 @@ class StreamFailOverTest {
 
     private static void read(Consumer consumer, List<ConsumerRecord> into, long count) {
         while (into.size() < count) {
-            List<ConsumerRecord> polled = consumer.poll(PATIENCE);
+            List<ConsumerRecord> polled = consumer.poll(TIMEOUT);
             assertThat(polled).as("after " + into.size()).isNotEmpty();
             into.addAll(polled);
         }

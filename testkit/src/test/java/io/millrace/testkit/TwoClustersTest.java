@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.client.MillraceClient;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.Producer;
@@ -52,7 +52,7 @@ class TwoClustersTest {
                     .build()) {
                 assertThatThrownBy(() -> misdirected.admin().deleteTopic("orders"))
                         .isInstanceOfSatisfying(MillraceException.class, e -> {
-                            assertThat(e.reason()).isEqualTo(FailureReason.INCONSISTENT_CLUSTER_ID);
+                            assertThat(e.errorCode()).isEqualTo(ErrorCode.INCONSISTENT_CLUSTER_ID);
                             assertThat(e.isOutcomeUnknown()).isFalse();
                             assertThat(e.metadata()).containsEntry("expected_cluster_id", ourId);
                         });

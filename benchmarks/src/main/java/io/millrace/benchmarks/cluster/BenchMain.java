@@ -2,7 +2,7 @@ package io.millrace.benchmarks.cluster;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
-import io.millrace.benchmarks.cluster.PeerSystem.ServersKind;
+import io.millrace.benchmarks.cluster.SystemUnderTest.ClusterKind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,7 +46,7 @@ import picocli.CommandLine.Parameters;
             "  bin/bench reads --megabytes 200 --runs 2"
         })
 final class BenchMain implements Callable<Integer> {
-    private static final Duration READY = Duration.ofMinutes(3);
+    private static final Duration READY_TIMEOUT = Duration.ofMinutes(3);
     /** Enough partitions for each server to lead some. */
     private static final int PARTITIONS_TO_WARM_UP = 12;
     /**
@@ -60,14 +60,14 @@ final class BenchMain implements Callable<Integer> {
      */
     private static final int PACED_WARM_UP_FACTOR = 4;
 
-    private static final Duration SETTLE = Duration.ofSeconds(5);
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(5);
 
     @Parameters(
             arity = "0..1",
             paramLabel = "WORK",
             defaultValue = "writes",
             description = "'writes' or 'reads'. Default: writes.")
-    private Cell.Work work = Cell.Work.WRITES;
+    private Scenario.Workload work = Scenario.Workload.WRITES;
 
     @Option(
             names = "--systems",
@@ -75,14 +75,14 @@ final class BenchMain implements Callable<Integer> {
             paramLabel = "NAME",
             description =
                     "The systems to measure. Ratios compare the first to each of the others. Default: all for" + " 'writes'; those with default flushing for 'reads'.")
-    private List<PeerSystem> systems = List.of();
+    private List<SystemUnderTest> systems = List.of();
 
     @Option(
             names = "--scenarios",
             split = ",",
             paramLabel = "NAME",
             description = "The scenarios to run. Default: all of the chosen workload.")
-    private List<Cell> cells = List.of();
+    private List<Scenario> scenarios = List.of();
 
     @Option(names = "--runs", paramLabel = "N", description = "Number of repetitions. Default: 3.")
     private int runs = 3;
@@ -125,30 +125,30 @@ final class BenchMain implements Callable<Integer> {
     @Option(names = "--kafka-version", paramLabel = "V", required = true, hidden = true)
     private String kafkaVersion;
 
-    private final Map<ServersKind, Servers> servers = new EnumMap<>(ServersKind.class);
-    private final Map<PeerSystem, DriverProcess> drivers = new EnumMap<>(PeerSystem.class);
+    private final Map<ClusterKind, ServerCluster> servers = new EnumMap<>(ClusterKind.class);
+    private final Map<SystemUnderTest, DriverProcess> drivers = new EnumMap<>(SystemUnderTest.class);
     private final Results results = new Results();
     private final List<String> problems = new ArrayList<>();
     private @Nullable Path directory;
-    private volatile boolean ending;
+    private volatile boolean stopping;
     private int topics;
 
     /** The system that is running. All others are paused. */
-    private @Nullable PeerSystem awake;
+    private @Nullable SystemUnderTest activeSystem;
 
     private BenchMain() {}
 
     /** Runs {@code bin/bench}. */
     public static void main(String[] arguments) {
         CommandLine command = new CommandLine(new BenchMain());
-        command.registerConverter(PeerSystem.class, label -> named(PeerSystem.values(), label));
-        command.registerConverter(Cell.class, label -> named(Cell.values(), label));
-        command.registerConverter(Cell.Work.class, label -> named(Cell.Work.values(), label));
+        command.registerConverter(SystemUnderTest.class, label -> named(SystemUnderTest.values(), label));
+        command.registerConverter(Scenario.class, label -> named(Scenario.values(), label));
+        command.registerConverter(Scenario.Workload.class, label -> named(Scenario.Workload.values(), label));
         command.setExecutionExceptionHandler((failure, unused, parsed) -> {
             if (!(failure instanceof IOException)) {
                 throw failure;
             }
-            say("%s", String.valueOf(failure.getMessage())); // for example, servers that failed to start
+            log("%s", String.valueOf(failure.getMessage())); // for example, servers that failed to start
             return 1;
         });
         System.exit(command.execute(arguments));
@@ -176,21 +176,21 @@ final class BenchMain implements Callable<Integer> {
         if (systems.isEmpty()) {
             systems = work.systems();
         }
-        if (cells.isEmpty()) {
-            cells = work.cells();
+        if (scenarios.isEmpty()) {
+            scenarios = work.scenarios();
         }
         Files.createDirectories(out);
         directory = Files.createTempDirectory("millrace-bench-");
-        Runtime.getRuntime().addShutdownHook(new Thread(this::end)); // also on Ctrl-C
-        Machine machine = Machine.here(directory);
-        List<PeerSystem> measured = start();
+        Runtime.getRuntime().addShutdownHook(new Thread(this::stop)); // also on Ctrl-C
+        Machine machine = Machine.current(directory);
+        List<SystemUnderTest> measured = start();
         if (measured.isEmpty()) {
-            say("no system is available to measure");
+            log("no system is available to measure");
             return 1;
         }
         warmUp(measured);
         measure(measured);
-        if (ending) {
+        if (stopping) {
             return 1;
         }
         report(machine, measured);
@@ -200,41 +200,41 @@ final class BenchMain implements Callable<Integer> {
     // Startup and shutdown.
 
     /** Starts the available systems, and reports the others as skipped. */
-    private List<PeerSystem> start() throws Exception {
-        List<PeerSystem> started = new ArrayList<>();
-        for (PeerSystem system : systems) {
-            Servers its = servers.computeIfAbsent(system.servers, this::make);
-            Optional<String> problem = its.problem();
+    private List<SystemUnderTest> start() throws Exception {
+        List<SystemUnderTest> started = new ArrayList<>();
+        for (SystemUnderTest system : systems) {
+            ServerCluster own = servers.computeIfAbsent(system.servers, this::createCluster);
+            Optional<String> problem = own.unavailableReason();
             if (problem.isPresent()) {
                 servers.remove(system.servers);
-                say("skipping %s: %s", system, problem.get());
+                log("skipping %s: %s", system, problem.get());
             } else {
                 started.add(system);
             }
         }
-        for (Servers each : servers.values()) {
-            say("starting %s", each.description());
+        for (ServerCluster each : servers.values()) {
+            log("starting %s", each.description());
             each.start();
         }
-        for (PeerSystem system : started) {
+        for (SystemUnderTest system : started) {
             drivers.put(system, driver(system));
             awaitReady(system);
-            say("%s is ready", system);
+            log("%s is ready", system);
         }
         return started;
     }
 
-    private Servers make(ServersKind kind) {
-        Path its = created(directoryOf(kind));
+    private ServerCluster createCluster(ClusterKind kind) {
+        Path own = created(directoryOf(kind));
         return switch (kind) {
-            case MILLRACE -> new MillraceServers(home, its, basePort);
-            case KAFKA -> new KafkaServers(kafkaVersion, home, its, basePort + Servers.PORTS);
-            case NATS -> new NatsServers(false, its, basePort + 2 * Servers.PORTS);
-            case NATS_FLUSHED -> new NatsServers(true, its, basePort + 3 * Servers.PORTS);
+            case MILLRACE -> new MillraceCluster(home, own, basePort);
+            case KAFKA -> new KafkaCluster(kafkaVersion, home, own, basePort + ServerCluster.PORTS);
+            case NATS -> new NatsCluster(false, own, basePort + 2 * ServerCluster.PORTS);
+            case NATS_FLUSHED -> new NatsCluster(true, own, basePort + 3 * ServerCluster.PORTS);
         };
     }
 
-    private Path directoryOf(ServersKind kind) {
+    private Path directoryOf(ClusterKind kind) {
         return Objects.requireNonNull(directory).resolve(kind.name().toLowerCase(Locale.ROOT));
     }
 
@@ -247,32 +247,32 @@ final class BenchMain implements Callable<Integer> {
     }
 
     /** Waits until the system accepts records. */
-    private void awaitReady(PeerSystem system) throws Exception {
-        long deadline = System.nanoTime() + READY.toNanos();
-        while (!ending) {
-            String problem = answer(task(system, Cell.BATCH, Cell.BATCH.partitions, 0, 0), system)
+    private void awaitReady(SystemUnderTest system) throws Exception {
+        long deadline = System.nanoTime() + READY_TIMEOUT.toNanos();
+        while (!stopping) {
+            String problem = execute(task(system, Scenario.BATCH, Scenario.BATCH.partitions, 0, 0), system)
                     .problem();
             if (problem == null) {
                 return;
             }
             if (System.nanoTime() > deadline) {
-                throw new IllegalStateException(system + " is not ready after " + READY.toSeconds() + " s: " + problem);
+                throw new IllegalStateException(system + " is not ready after " + READY_TIMEOUT.toSeconds() + " s: " + problem);
             }
         }
     }
 
-    private DriverProcess driver(PeerSystem system) throws IOException {
+    private DriverProcess driver(SystemUnderTest system) throws IOException {
         String bootstrap = Objects.requireNonNull(servers.get(system.servers)).bootstrap();
         return new DriverProcess(system, bootstrap, out.resolve("client-" + system + ".log"));
     }
 
     /** Stops all processes and deletes their data. */
-    private synchronized void end() {
-        ending = true;
+    private synchronized void stop() {
+        stopping = true;
         try {
-            Processes.signal("CONT", everyPid());
+            ProcessGroup.signal("CONT", allPids());
         } catch (IOException e) {
-            say("cannot resume the paused processes: %s", e);
+            log("cannot resume the paused processes: %s", e);
         }
         List<AutoCloseable> started = new ArrayList<>(drivers.values());
         started.addAll(servers.values());
@@ -280,7 +280,7 @@ final class BenchMain implements Callable<Integer> {
             try {
                 each.close();
             } catch (Exception e) {
-                say("cannot stop a process: %s", e);
+                log("cannot stop a process: %s", e);
             }
         }
         Path all = directory;
@@ -295,7 +295,7 @@ final class BenchMain implements Callable<Integer> {
                 Files.deleteIfExists(file);
             }
         } catch (IOException | java.io.UncheckedIOException e) {
-            say("cannot delete %s: %s", all, e);
+            log("cannot delete %s: %s", all, e);
         }
     }
 
@@ -305,65 +305,65 @@ final class BenchMain implements Callable<Integer> {
      * Warms up all systems. This includes the latency scenarios, because single records take different code paths than
      * large batches.
      */
-    private void warmUp(List<PeerSystem> measured) throws Exception {
-        for (Cell cell : List.of(Cell.KIB_12P, Cell.SMALL_12P, Cell.LATENCY, Cell.READ_12P, Cell.DELIVERY)) {
-            for (PeerSystem system : measured) {
-                if (cells.stream().noneMatch(cell::warmsUp)) {
+    private void warmUp(List<SystemUnderTest> measured) throws Exception {
+        for (Scenario scenario : List.of(Scenario.KIB_12P, Scenario.SMALL_12P, Scenario.LATENCY, Scenario.READ_12P, Scenario.DELIVERY)) {
+            for (SystemUnderTest system : measured) {
+                if (scenarios.stream().noneMatch(scenario::warmsUp)) {
                     continue;
                 }
-                int total = firstWarmUpSeconds * (cell.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
-                say("warming up %s: %s, %d s", system, cell, total);
-                for (int left = total; left > 0 && !ending; left -= WARM_UP_ROUND_SECONDS) {
-                    run(task(system, cell, PARTITIONS_TO_WARM_UP, Math.min(left, WARM_UP_ROUND_SECONDS), 1), system);
+                int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
+                log("warming up %s: %s, %d s", system, scenario, total);
+                for (int remaining = total; remaining > 0 && !stopping; remaining -= WARM_UP_ROUND_SECONDS) {
+                    run(task(system, scenario, PARTITIONS_TO_WARM_UP, Math.min(remaining, WARM_UP_ROUND_SECONDS), 1), system);
                 }
             }
         }
     }
 
-    private void measure(List<PeerSystem> measured) throws Exception {
+    private void measure(List<SystemUnderTest> measured) throws Exception {
         int count = 0;
         long total = runs
-                * cells.stream()
-                        .mapToLong(cell ->
-                                measured.stream().filter(cell.kind::isFor).count())
+                * scenarios.stream()
+                        .mapToLong(scenario ->
+                                measured.stream().filter(scenario.kind::supports).count())
                         .sum();
-        List<PeerSystem> order = new ArrayList<>(measured);
+        List<SystemUnderTest> order = new ArrayList<>(measured);
         for (int repetition = 0; repetition < runs; repetition++) {
-            for (Cell cell : cells) {
-                for (PeerSystem system : order) {
-                    if (ending) {
+            for (Scenario scenario : scenarios) {
+                for (SystemUnderTest system : order) {
+                    if (stopping) {
                         return;
                     }
-                    if (!cell.kind.isFor(system)) {
+                    if (!scenario.kind.supports(system)) {
                         continue;
                     }
-                    TaskResult result = run(task(system, cell, cell.partitions, warmUpSeconds, seconds), system);
-                    results.add(new Measurement(repetition, cell, system, result));
-                    say(
+                    TaskResult result = run(task(system, scenario, scenario.partitions, warmUpSeconds, seconds), system);
+                    results.add(new Measurement(repetition, scenario, system, result));
+                    log(
                             "%d/%d  run %d  %-9s %-18s %s",
-                            ++count, total, repetition + 1, cell, system, brief(cell, result));
+                            ++count, total, repetition + 1, scenario, system, summary(scenario, result));
                 }
             }
             Collections.rotate(order, 1);
         }
     }
 
-    private static String brief(Cell cell, TaskResult result) {
+    private static String summary(Scenario scenario, TaskResult result) {
         if (result.problem() != null) {
             return "FAILED: " + result.problem();
         }
         List<String> parts = new ArrayList<>();
-        for (Metric metric : cell.kind.metrics().subList(0, 2)) {
+        for (Metric metric : scenario.kind.metrics().subList(0, 2)) {
             parts.add(metric.format(Objects.requireNonNull(result.metrics().get(metric))) + " " + metric.label);
         }
         return String.join(", ", parts);
     }
 
-    private TaskResult run(Task task, PeerSystem system) throws Exception {
-        giveTurnTo(system);
+    private TaskResult run(Task task, SystemUnderTest system) throws Exception {
+        switchTo(system);
         new ProcessBuilder("sync").start().waitFor();
-        TaskResult result = answer(task, system);
-        if (result.problem() != null && !ending) {
+        TaskResult result = execute(task, system);
+        if (result.problem() != null && !stopping) {
             problems.add(system + ", " + task.kind() + ": " + result.problem());
         }
         return result;
@@ -373,33 +373,33 @@ final class BenchMain implements Callable<Integer> {
      * Pauses all other systems. On two cores, the background work of idle servers doubles another system's p99 latency.
      * The resumed system gets time to elect leaders and renew sessions.
      */
-    private void giveTurnTo(PeerSystem system) throws Exception {
-        if (system != awake) {
-            wakeOnly(system);
+    private void switchTo(SystemUnderTest system) throws Exception {
+        if (system != activeSystem) {
+            resumeOnly(system);
             awaitReady(system);
-            Thread.sleep(SETTLE.toMillis());
+            Thread.sleep(SETTLE_TIME.toMillis());
         }
     }
 
-    private synchronized void wakeOnly(PeerSystem system) throws IOException {
-        if (ending) {
+    private synchronized void resumeOnly(SystemUnderTest system) throws IOException {
+        if (stopping) {
             return; // a paused process could not be stopped
         }
-        List<Long> its = pidsOf(system);
-        Processes.signal(
-                "STOP", everyPid().stream().filter(pid -> !its.contains(pid)).toList());
-        Processes.signal("CONT", its);
-        awake = system;
+        List<Long> own = pidsOf(system);
+        ProcessGroup.signal(
+                "STOP", allPids().stream().filter(pid -> !own.contains(pid)).toList());
+        ProcessGroup.signal("CONT", own);
+        activeSystem = system;
     }
 
-    private List<Long> everyPid() {
+    private List<Long> allPids() {
         return drivers.keySet().stream()
                 .flatMap(system -> pidsOf(system).stream())
                 .distinct()
                 .toList();
     }
 
-    private List<Long> pidsOf(PeerSystem system) {
+    private List<Long> pidsOf(SystemUnderTest system) {
         List<Long> pids = new ArrayList<>(
                 Objects.requireNonNull(servers.get(system.servers)).pids());
         pids.add(Objects.requireNonNull(drivers.get(system)).pid());
@@ -407,22 +407,22 @@ final class BenchMain implements Callable<Integer> {
     }
 
     /** Runs a task in the system's client process. If that process has died, it is replaced by a cold one. */
-    private TaskResult answer(Task task, PeerSystem system) throws Exception {
+    private TaskResult execute(Task task, SystemUnderTest system) throws Exception {
         try {
             return Objects.requireNonNull(drivers.get(system)).run(task);
         } catch (IOException e) {
-            if (!ending) {
+            if (!stopping) {
                 drivers.put(system, driver(system));
             }
             return TaskResult.failed(e.toString());
         }
     }
 
-    private Task task(PeerSystem system, Cell cell, int partitions, int warmUp, int measure) {
+    private Task task(SystemUnderTest system, Scenario scenario, int partitions, int warmUp, int measure) {
         return new Task(
                 "bench" + topics++,
-                cell.kind,
-                cell.recordBytes,
+                scenario.kind,
+                scenario.recordBytes,
                 partitions,
                 warmUp,
                 measure,
@@ -433,7 +433,7 @@ final class BenchMain implements Callable<Integer> {
 
     // Reporting.
 
-    private void report(Machine machine, List<PeerSystem> measured) throws IOException {
+    private void report(Machine machine, List<SystemUnderTest> measured) throws IOException {
         StringBuilder text = new StringBuilder();
         text.append(String.format(
                 Locale.ROOT,
@@ -453,11 +453,11 @@ final class BenchMain implements Callable<Integer> {
                 runs,
                 seconds,
                 warmUpSeconds));
-        for (PeerSystem system : measured) {
+        for (SystemUnderTest system : measured) {
             String what = Objects.requireNonNull(servers.get(system.servers)).description();
             text.append(String.format(Locale.ROOT, "- %s: %s; %s%n", system, what, system.durability));
         }
-        text.append('\n').append(Table.of(results, cells, measured));
+        text.append('\n').append(ResultsTable.of(results, scenarios, measured));
         problems.forEach(problem -> text.append("FAILED: ").append(problem).append('\n'));
         System.out.print("\n" + text);
         Files.writeString(out.resolve("table.md"), text);
@@ -465,11 +465,11 @@ final class BenchMain implements Callable<Integer> {
         json.writeValue(
                 out.resolve("results.json").toFile(),
                 Map.of("machine", machine, "seconds", seconds, "measurements", results.all(), "problems", problems));
-        LatencyPicture.write(results, Cell.LATENCY, measured, out.resolve("latency.png"));
-        say("written to %s: table.md, results.json, latency.png", out);
+        LatencyChart.write(results, Scenario.LATENCY, measured, out.resolve("latency.png"));
+        log("written to %s: table.md, results.json, latency.png", out);
     }
 
-    private static void say(String format, Object... arguments) {
+    private static void log(String format, Object... arguments) {
         System.err.printf(Locale.ROOT, format + "%n", arguments);
     }
 }

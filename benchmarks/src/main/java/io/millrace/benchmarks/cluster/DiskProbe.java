@@ -13,8 +13,8 @@ import java.util.Random;
  * about a third of it.
  */
 final class DiskProbe {
-    private static final int PIECE_BYTES = 1024 * 1024;
-    private static final Duration LASTS = Duration.ofSeconds(2);
+    private static final int CHUNK_BYTES = 1024 * 1024;
+    private static final Duration DURATION = Duration.ofSeconds(2);
 
     private DiskProbe() {}
 
@@ -23,17 +23,17 @@ final class DiskProbe {
      * second.
      */
     static long megabytesPerSecond(Path directory) throws IOException {
-        byte[] noise = new byte[PIECE_BYTES];
+        byte[] noise = new byte[CHUNK_BYTES];
         new Random(0).nextBytes(noise);
-        ByteBuffer piece = ByteBuffer.allocateDirect(PIECE_BYTES).put(noise);
+        ByteBuffer chunk = ByteBuffer.allocateDirect(CHUNK_BYTES).put(noise);
         try (FileChannel file = FileChannel.open(
                 directory.resolve("disk-probe"),
                 StandardOpenOption.CREATE_NEW,
                 StandardOpenOption.WRITE,
                 StandardOpenOption.DELETE_ON_CLOSE)) {
             long start = System.nanoTime();
-            while (System.nanoTime() - start < LASTS.toNanos()) {
-                file.write(piece.clear());
+            while (System.nanoTime() - start < DURATION.toNanos()) {
+                file.write(chunk.clear());
                 file.force(false);
             }
             return file.size() * 1_000 / (System.nanoTime() - start);

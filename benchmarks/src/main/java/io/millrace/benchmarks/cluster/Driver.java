@@ -1,6 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.cli.load.Load;
+import io.millrace.cli.load.LoadGenerator;
 import io.millrace.cli.load.Payloads;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -30,7 +30,7 @@ final class Driver {
 
     TaskResult run(Task task) throws Exception {
         client.createTopic(task.topic(), task.partitions());
-        ReadTasks reads = new ReadTasks(client, task);
+        ReadScenarios reads = new ReadScenarios(client, task);
         try {
             return switch (task.kind()) {
                 case THROUGHPUT -> throughput(task);
@@ -39,7 +39,7 @@ final class Driver {
                 case READ -> reads.read();
                 case FAN_OUT -> reads.fanOut();
                 case DELIVERY -> reads.delivery();
-                case REBALANCE -> new Rebalances(client, task).run();
+                case REBALANCE -> new RebalanceScenario(client, task).run();
             };
         } finally {
             client.deleteTopic(task.topic());
@@ -47,8 +47,8 @@ final class Driver {
     }
 
     private TaskResult throughput(Task task) throws Exception {
-        Meter meter = new Meter(task);
-        Load.Result result = load(task, 0, true, meter);
+        ResourceMeter meter = new ResourceMeter(task);
+        LoadGenerator.Result result = load(task, 0, true, meter);
         Map<Metric, Double> metrics = new EnumMap<>(Metric.class);
         metrics.put(Metric.RECORDS_PER_SECOND, result.recordsPerSecond());
         metrics.put(Metric.CLIENT_CPU, meter.clientCpuSeconds() / result.acknowledged() * 1e6);
@@ -59,8 +59,8 @@ final class Driver {
     }
 
     private TaskResult latency(Task task) throws Exception {
-        Meter meter = new Meter(task);
-        Load.Result result = load(task, PACED_PER_SECOND, false, meter);
+        ResourceMeter meter = new ResourceMeter(task);
+        LoadGenerator.Result result = load(task, PACED_PER_SECOND, false, meter);
         Map<Metric, Double> metrics = new EnumMap<>(Metric.class);
         metrics.put(Metric.P50, result.latencyMillis(50));
         metrics.put(Metric.P99, result.latencyMillis(99));
@@ -69,11 +69,11 @@ final class Driver {
         return new TaskResult(null, metrics, encoded(result.latencyMicros()));
     }
 
-    private Load.Result load(Task task, int rate, boolean linger, Meter meter) throws Exception {
-        Load load = new Load(rate, Duration.ofSeconds(task.warmUpSeconds()), Duration.ofSeconds(task.seconds()));
+    private LoadGenerator.Result load(Task task, int rate, boolean linger, ResourceMeter meter) throws Exception {
+        LoadGenerator load = new LoadGenerator(rate, Duration.ofSeconds(task.warmUpSeconds()), Duration.ofSeconds(task.seconds()));
         try (LoadClient.Sender sender =
                 client.sender(task.topic(), task.partitions(), Payloads.random(task.recordBytes()), linger)) {
-            Load.Result result = load.run(sender, meter);
+            LoadGenerator.Result result = load.run(sender, meter);
             if (result.failed() > 0) {
                 throw new IllegalStateException(result.failed() + " records failed", load.firstFailure());
             }
@@ -85,15 +85,15 @@ final class Driver {
         List<byte[]> values = Payloads.random(task.recordBytes());
         try (LoadClient.Sender single = client.sender(task.topic(), task.partitions(), values, false);
                 LoadClient.Sender batching = client.sender(task.topic(), task.partitions(), values, true)) {
-            together(batching, 100);
+            asBatch(batching, 100);
             oneAtATime(single, 100);
             Map<Metric, Double> metrics = new EnumMap<>(Metric.class);
             metrics.put(Metric.SINGLE_10, median(() -> oneAtATime(single, 10)));
-            metrics.put(Metric.BATCH_10, median(() -> together(batching, 10)));
+            metrics.put(Metric.BATCH_10, median(() -> asBatch(batching, 10)));
             metrics.put(Metric.SINGLE_100, median(() -> oneAtATime(single, 100)));
-            metrics.put(Metric.BATCH_100, median(() -> together(batching, 100)));
+            metrics.put(Metric.BATCH_100, median(() -> asBatch(batching, 100)));
             metrics.put(Metric.SINGLE_1000, median(() -> oneAtATime(single, 1_000)));
-            metrics.put(Metric.BATCH_1000, median(() -> together(batching, 1_000)));
+            metrics.put(Metric.BATCH_1000, median(() -> asBatch(batching, 1_000)));
             return new TaskResult(null, metrics, null);
         }
     }
@@ -120,7 +120,7 @@ final class Driver {
         return (System.nanoTime() - start) / 1e6;
     }
 
-    private static double together(LoadClient.Sender sender, int count) throws Exception {
+    private static double asBatch(LoadClient.Sender sender, int count) throws Exception {
         long start = System.nanoTime();
         send(sender, 0, count);
         return (System.nanoTime() - start) / 1e6;
@@ -128,18 +128,18 @@ final class Driver {
 
     /** Sends records and waits until they are acknowledged. */
     static void send(LoadClient.Sender sender, int first, int count) throws Exception {
-        CountDownLatch left = new CountDownLatch(count);
+        CountDownLatch remaining = new CountDownLatch(count);
         AtomicReference<@Nullable Throwable> problem = new AtomicReference<>();
         for (int i = first; i < first + count; i++) {
             sender.send(i, failure -> {
                 problem.compareAndSet(null, failure);
-                left.countDown();
+                remaining.countDown();
             });
         }
         if (count > 1) {
             sender.flush(); // all records are queued, so there is no need to linger
         }
-        left.await();
+        remaining.await();
         Throwable failure = problem.get();
         if (failure != null) {
             throw new IllegalStateException("a record failed", failure);

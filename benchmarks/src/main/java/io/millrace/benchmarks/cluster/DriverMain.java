@@ -20,20 +20,20 @@ final class DriverMain {
      */
     public static void main(String[] arguments) throws Exception {
         ObjectMapper json = new ObjectMapper();
-        PrintStream answers = System.out;
+        PrintStream results = System.out;
         System.setOut(System.err); // keep library output out of the results
         BufferedReader tasks = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        try (LoadClient client = client(PeerSystem.valueOf(arguments[0]), arguments[1])) {
+        try (LoadClient client = client(SystemUnderTest.valueOf(arguments[0]), arguments[1])) {
             Driver driver = new Driver(client);
             for (String line = tasks.readLine(); line != null; line = tasks.readLine()) {
-                answers.println(json.writeValueAsString(answer(driver, json.readValue(line, Task.class))));
-                answers.flush();
+                results.println(json.writeValueAsString(execute(driver, json.readValue(line, Task.class))));
+                results.flush();
             }
         }
         System.exit(0);
     }
 
-    private static TaskResult answer(Driver driver, Task task) {
+    private static TaskResult execute(Driver driver, Task task) {
         try {
             return driver.run(task);
         } catch (Exception e) {
@@ -42,13 +42,13 @@ final class DriverMain {
         }
     }
 
-    private static LoadClient client(PeerSystem system, String bootstrap) throws Exception {
+    private static LoadClient client(SystemUnderTest system, String bootstrap) throws Exception {
         return switch (system) {
-            case MILLRACE -> new MillraceLoad(bootstrap, true);
-            case MILLRACE_UNFLUSHED -> new MillraceLoad(bootstrap, false);
-            case KAFKA -> new KafkaLoad(bootstrap, false);
-            case KAFKA_FLUSHED -> new KafkaLoad(bootstrap, true);
-            case NATS, NATS_FLUSHED -> new NatsLoad(bootstrap);
+            case MILLRACE -> new MillraceLoadClient(bootstrap, true);
+            case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, false);
+            case KAFKA -> new KafkaLoadClient(bootstrap, false);
+            case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);
+            case NATS, NATS_FLUSHED -> new NatsLoadClient(bootstrap);
         };
     }
 }

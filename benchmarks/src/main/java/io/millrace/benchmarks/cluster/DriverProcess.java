@@ -19,7 +19,7 @@ final class DriverProcess implements AutoCloseable {
      *
      * @param log the file for its standard error
      */
-    DriverProcess(PeerSystem system, String bootstrap, Path log) throws IOException {
+    DriverProcess(SystemUnderTest system, String bootstrap, Path log) throws IOException {
         List<String> command = List.of(
                 System.getProperty("java.home") + "/bin/java",
                 "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2",
@@ -56,7 +56,7 @@ final class DriverProcess implements AutoCloseable {
         try {
             tasks.close();
         } finally {
-            Processes.awaitEnd(process, 5);
+            ProcessGroup.awaitExit(process, 5);
         }
     }
 }

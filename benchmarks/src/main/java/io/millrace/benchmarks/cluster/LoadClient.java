@@ -1,6 +1,6 @@
 package io.millrace.benchmarks.cluster;
 
-import io.millrace.cli.load.Load;
+import io.millrace.cli.load.LoadGenerator;
 import java.util.List;
 import java.util.function.IntConsumer;
 
@@ -63,7 +63,7 @@ interface LoadClient extends AutoCloseable {
     }
 
     /** A producer. */
-    interface Sender extends Load.Target, AutoCloseable {
+    interface Sender extends LoadGenerator.Target, AutoCloseable {
         @Override
         void close();
     }

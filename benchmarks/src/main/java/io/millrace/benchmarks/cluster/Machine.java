@@ -25,7 +25,7 @@ record Machine(
      *
      * @param directory where the servers will keep their data
      */
-    static Machine here(Path directory) throws IOException {
+    static Machine current(Path directory) throws IOException {
         return new Machine(
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString(),
                 Runtime.getRuntime().availableProcessors(),

@@ -21,7 +21,7 @@ import picocli.CommandLine.Option;
  */
 @Command(name = "readers", mixinStandardHelpOptions = true)
 public final class ReadersMain implements Callable<Integer> {
-    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final Duration POLL_TIMEOUT = Duration.ofSeconds(60);
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Option(names = "--bootstrap-server", required = true, description = "Bootstrap brokers: host:port,host:port")
@@ -66,13 +66,13 @@ public final class ReadersMain implements Callable<Integer> {
     private void readAll() {
         try (MillraceClient client =
                         MillraceClient.builder().bootstrap(bootstrap).build();
-                Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withAnyReplica(anyReplica))) {
+                Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withFollowerRead(anyReplica))) {
             consumer.assign(consumer.partitionsOf(topic));
             long read = 0;
             while (read < records) {
-                int polled = consumer.poll(PATIENCE).size();
+                int polled = consumer.poll(POLL_TIMEOUT).size();
                 if (polled == 0) {
-                    throw new IllegalStateException("no records arrived for " + PATIENCE.toSeconds() + " s after " + read + " records");
+                    throw new IllegalStateException("no records arrived for " + POLL_TIMEOUT.toSeconds() + " s after " + read + " records");
                 }
                 read += polled;
             }

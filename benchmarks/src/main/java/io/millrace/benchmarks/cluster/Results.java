@@ -19,18 +19,18 @@ final class Results {
         return List.copyOf(measurements);
     }
 
-    Optional<Spread> spread(Cell cell, Metric metric, PeerSystem system) {
-        return Spread.of(List.copyOf(byRepetition(cell, metric, system).values()));
+    Optional<Spread> spread(Scenario scenario, Metric metric, SystemUnderTest system) {
+        return Spread.of(List.copyOf(byRepetition(scenario, metric, system).values()));
     }
 
     /**
      * Returns the ratio of one system to another. It is computed per repetition, so that slow drift of the machine
      * cancels out.
      */
-    Optional<Spread> ratio(Cell cell, Metric metric, PeerSystem system, PeerSystem by) {
-        Map<Integer, Double> divisors = byRepetition(cell, metric, by);
+    Optional<Spread> ratio(Scenario scenario, Metric metric, SystemUnderTest system, SystemUnderTest baseline) {
+        Map<Integer, Double> divisors = byRepetition(scenario, metric, baseline);
         List<Double> ratios = new ArrayList<>();
-        byRepetition(cell, metric, system).forEach((repetition, value) -> {
+        byRepetition(scenario, metric, system).forEach((repetition, value) -> {
             Double divisor = divisors.get(repetition);
             if (divisor != null && divisor != 0) {
                 ratios.add(value / divisor);
@@ -39,11 +39,11 @@ final class Results {
         return Spread.of(ratios);
     }
 
-    private SortedMap<Integer, Double> byRepetition(Cell cell, Metric metric, PeerSystem system) {
+    private SortedMap<Integer, Double> byRepetition(Scenario scenario, Metric metric, SystemUnderTest system) {
         SortedMap<Integer, Double> values = new TreeMap<>();
         for (Measurement measurement : measurements) {
             Double value = measurement.result().metrics().get(metric);
-            if (measurement.cell() == cell && measurement.system() == system && value != null) {
+            if (measurement.cell() == scenario && measurement.system() == system && value != null) {
                 values.put(measurement.repetition(), value);
             }
         }

@@ -15,7 +15,7 @@ import java.util.List;
  */
 record Task(
         String topic,
-        Cell.Kind kind,
+        Scenario.Kind kind,
         int recordBytes,
         int partitions,
         int warmUpSeconds,

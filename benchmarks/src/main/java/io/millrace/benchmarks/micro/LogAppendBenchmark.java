@@ -1,14 +1,14 @@
 package io.millrace.benchmarks.micro;
 
-import io.millrace.partition.log.FileStorage;
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.log.OffsetReader;
-import io.millrace.partition.log.SegmentedLog;
-import io.millrace.partition.log.Storage;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.EntryType;
-import io.millrace.partition.raft.LogPosition;
-import io.millrace.partition.raft.Payload;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Payload;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;

@@ -1,19 +1,19 @@
 package io.millrace.benchmarks.micro;
 
-import io.millrace.partition.raft.Configuration;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.EntryType;
-import io.millrace.partition.raft.HardState;
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.LogPosition;
-import io.millrace.partition.raft.Membership;
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.raft.Output;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.raft.RaftCore;
-import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.raft.TermHistory;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.TermHistory;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;
@@ -47,10 +47,10 @@ public class RaftStepBenchmark {
     private RaftCore follower = core(TWO);
 
     private static RaftCore core(NodeId self) {
-        Configuration founding = Configuration.founding(Membership.ofVoters(new TreeSet<>(List.of(ONE, TWO, THREE))));
+        Configuration initial = Configuration.bootstrap(Membership.ofVoters(new TreeSet<>(List.of(ONE, TWO, THREE))));
         return new RaftCore(
                 self,
-                founding,
+                initial,
                 RaftSettings.DEFAULT,
                 HardState.INITIAL,
                 TermHistory.empty(),
@@ -89,12 +89,12 @@ public class RaftStepBenchmark {
     }
 
     private void replicate(Output output) {
-        for (Output.Replicate asked : output.replicate()) {
-            Message.AppendRequest request = leader.appendRequest(asked, output.append());
+        for (Output.Replicate replication : output.replicate()) {
+            Message.AppendRequest request = leader.appendRequest(replication, output.append());
             long last = request.previous().index() + request.entries().size();
             leader.step(
                     NOW_MILLIS,
-                    new Input.Sent(asked.to(), asked.term(), asked.firstIndex(), last, PAYLOAD.sizeBytes()));
+                    new Input.Sent(replication.to(), replication.term(), replication.firstIndex(), last, PAYLOAD.sizeBytes()));
         }
         LogPosition end = leader.status().lastPosition();
         leader.step(NOW_MILLIS, new Input.Durable(leader.logEpoch(), end));

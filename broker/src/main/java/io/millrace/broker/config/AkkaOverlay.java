@@ -2,7 +2,7 @@ package io.millrace.broker.config;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.partition.replica.BrokerRole;
+import io.millrace.partition.hosting.BrokerRole;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,11 +41,11 @@ final class AkkaOverlay {
                 s.dataDir(),
                 s.diskReserve(),
                 s.scrubBytesPerSecond(),
-                s.scrubRest(),
+                s.scrubInterval(),
                 s.logFile(),
                 s.logFormat(),
                 s.cluster(),
-                s.frontDoor(),
+                s.clientListener(),
                 s.http(),
                 s.messageBytesMax(),
                 s.requestBytesMax(),
@@ -58,12 +58,12 @@ final class AkkaOverlay {
                 s.topicDefaults(),
                 s.cleanupInterval(),
                 s.groupOffsetsRetention(),
-                s.leaders(),
+                s.leaderBalance(),
                 s.followerRead(),
                 s.metricsTopicsMax(),
                 s.shutdownTimeout(),
-                s.moves(),
-                s.moveBytesPerSecond(),
+                s.reassignments(),
+                s.reassignmentBytesPerSecond(),
                 akka);
     }
 }

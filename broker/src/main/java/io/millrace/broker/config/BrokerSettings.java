@@ -1,15 +1,15 @@
 package io.millrace.broker.config;
 
 import com.typesafe.config.Config;
-import io.millrace.broker.disk.DiskReserve;
-import io.millrace.controller.ControllerSettings;
+
+import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.metadata.TopicDefaults;
-import io.millrace.partition.log.CacheSpace;
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.log.Retention;
-import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.replica.PartitionSettings;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.replica.api.PartitionSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -45,29 +45,29 @@ public record BrokerSettings(
         Path dataDir,
         DiskReserve diskReserve,
         long scrubBytesPerSecond,
-        Duration scrubRest,
+        Duration scrubInterval,
         Optional<Path> logFile,
         LogFormat logFormat,
         Cluster cluster,
-        FrontDoor frontDoor,
+        ClientListener clientListener,
         Http http,
         int messageBytesMax,
         int requestBytesMax,
         int decompressedBytesMax,
         LogSettings log,
-        CacheSpace.Limits cache,
+        CacheBudget.Limits cache,
         RaftSettings raft,
         PartitionSettings partition,
         Retention retention,
         TopicDefaults topicDefaults,
         Duration cleanupInterval,
         Duration groupOffsetsRetention,
-        Leaders leaders,
+        LeaderBalance leaderBalance,
         boolean followerRead,
         int metricsTopicsMax,
         Duration shutdownTimeout,
-        ControllerSettings.Moves moves,
-        long moveBytesPerSecond,
+        ControllerSettings.ReassignmentSettings reassignments,
+        long reassignmentBytesPerSecond,
         Config akka) {
 
     /**
@@ -76,7 +76,7 @@ public record BrokerSettings(
      */
     public boolean needsPort(int port) {
         return port == cluster.bind().port()
-                || port == frontDoor.address().port()
+                || port == clientListener.address().port()
                 || port == http.address().port();
     }
 
@@ -131,7 +131,7 @@ public record BrokerSettings(
      * @param cycleInterval the interval between the controller's balancing cycles
      * @param balancer empty if leaders are transferred only on request
      */
-    public record Leaders(Duration reportInterval, Duration cycleInterval, Optional<BalancerSettings> balancer) {}
+    public record LeaderBalance(Duration reportInterval, Duration cycleInterval, Optional<BalancerSettings> balancer) {}
 
     /**
      * The settings of the HTTP listener.
@@ -151,28 +151,28 @@ public record BrokerSettings(
      * @param connectionBytesMax the limit on the size of one connection's produce requests in flight
      * @param responseBytesMax the limit on the total size of buffered responses
      */
-    public record FrontDoor(
+    public record ClientListener(
             HostPort address,
             HostPort advertised,
-            int linkPort,
-            int advertisedLinkPort,
+            int nativePort,
+            int advertisedNativePort,
             Duration requestTimeout,
             Duration requestTimeoutMax,
-            int streamParallelism,
+            int inFlightRequestsMax,
             long pendingBytesMax,
             long connectionBytesMax,
-            long answerBytesMax,
+            long responseBytesMax,
             int pendingRequestsMax,
             int routers) {
         /**
          * Returns the port that clients are to use for native connections, or 0 if they are to use only gRPC. Behind a
          * port mapping, a port that the system chose is not reachable, and its number may belong to another service.
          */
-        public int linkPortForClients(int boundLinkPort) {
-            if (advertisedLinkPort != 0) {
-                return advertisedLinkPort;
+        public int nativePortForClients(int boundNativePort) {
+            if (advertisedNativePort != 0) {
+                return advertisedNativePort;
             }
-            return linkPort == 0 && advertised.port() != address.port() ? 0 : boundLinkPort;
+            return nativePort == 0 && advertised.port() != address.port() ? 0 : boundNativePort;
         }
     }
 }

@@ -3,8 +3,8 @@ package io.millrace.broker.config;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
-import io.millrace.controller.BrokerConfiguration;
-import io.millrace.controller.ControllerSettings;
+import io.millrace.controller.config.BrokerConfiguration;
+import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.DynamicSettings;
 import java.util.List;
 import java.util.Map;
@@ -57,7 +57,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
             "retention-time"));
 
     /** The dynamic settings that the controller uses. */
-    private static final Set<String> OF_CONTROLLER = Set.of(
+    private static final Set<String> CONTROLLER_KEYS = Set.of(
             "cluster.quorum-size",
             "leader-balance.cycle-interval",
             "leader-balance.enabled",
@@ -69,9 +69,9 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
             "replica-rebalance",
             "replica-replacement-delay");
 
-    private record State(DynamicSettings given, BrokerSettings settings) {}
+    private record State(DynamicSettings overrides, BrokerSettings settings) {}
 
-    private final BrokerSettings started;
+    private final BrokerSettings startupSettings;
     private final Supplier<DynamicSettings> metadata;
     private volatile State state;
 
@@ -80,36 +80,36 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
      *
      * @param metadata supplies the current dynamic settings, as the same instance for as long as they are unchanged
      */
-    public LiveSettings(BrokerSettings started, Supplier<DynamicSettings> metadata) {
-        this.started = started;
+    public LiveSettings(BrokerSettings startupSettings, Supplier<DynamicSettings> metadata) {
+        this.startupSettings = startupSettings;
         this.metadata = metadata;
-        this.state = new State(DynamicSettings.NONE, started);
+        this.state = new State(DynamicSettings.NONE, startupSettings);
     }
 
     @Override
     // A cheap check for every request. Different instances are then compared by value.
     @SuppressWarnings("ReferenceEquality")
     public BrokerSettings get() {
-        DynamicSettings given = metadata.get();
-        State known = state;
-        return known.given == given ? known.settings : renewed(given);
+        DynamicSettings overrides = metadata.get();
+        State current = state;
+        return current.overrides == overrides ? current.settings : refresh(overrides);
     }
 
-    private synchronized BrokerSettings renewed(DynamicSettings given) {
-        int broker = started.brokerId();
-        Map<String, String> before = state.given.of(broker);
-        Map<String, String> now = given.of(broker);
+    private synchronized BrokerSettings refresh(DynamicSettings overrides) {
+        int broker = startupSettings.brokerId();
+        Map<String, String> before = state.overrides.of(broker);
+        Map<String, String> now = overrides.of(broker);
         BrokerSettings settings = state.settings;
         if (!now.equals(before)) {
             try {
-                settings = SettingsReader.read(over(given), List.of());
+                settings = SettingsReader.read(withOverrides(overrides), List.of());
                 LOG.info("Dynamic settings changed to {}", now);
             } catch (InvalidSettingsException e) {
                 // They may conflict with this broker's configuration file. Keep the previous settings.
                 LOG.error("Cannot apply the dynamic settings {}; keeping the previous settings: {}", now, e.getMessage());
             }
         }
-        state = new State(given, settings);
+        state = new State(overrides, settings);
         return settings;
     }
 
@@ -117,20 +117,20 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
      * Applies the dynamic settings to the startup configuration. Ignores keys that are not dynamic in this version,
      * because a newer version may have set them.
      */
-    private Config over(DynamicSettings given) {
-        return config(given.givenTo(OptionalInt.of(started.brokerId())), "broker " + started.brokerId())
-                .withFallback(config(given.givenTo(OptionalInt.empty()), "all brokers"))
-                .withFallback(started.akka());
+    private Config withOverrides(DynamicSettings overrides) {
+        return config(overrides.overridesOf(OptionalInt.of(startupSettings.brokerId())), "broker " + startupSettings.brokerId())
+                .withFallback(config(overrides.overridesOf(OptionalInt.empty()), "all brokers"))
+                .withFallback(startupSettings.akka());
     }
 
-    private static Config config(Map<String, String> settings, String whose) {
+    private static Config config(Map<String, String> settings, String scope) {
         return ConfigFactory.parseMap(
                 settings.entrySet().stream()
                         .filter(setting -> LIVE.contains(setting.getKey()))
                         .collect(Collectors.toMap(
                                 setting -> ROOT + "." + setting.getKey(),
-                                setting -> ConfigValueFactory.fromAnyRef(setting.getValue(), ORIGIN + whose))),
-                ORIGIN + whose);
+                                setting -> ConfigValueFactory.fromAnyRef(setting.getValue(), ORIGIN + scope))),
+                ORIGIN + scope);
     }
 
     /** Returns whether the setting with this full key can be changed at runtime. */
@@ -149,17 +149,17 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     public ControllerSettings controller() {
         BrokerSettings now = get();
         return ControllerSettings.DEFAULT
-                .withCycle(now.leaders().cycleInterval(), now.leaders().balancer())
-                .withMoves(now.moves());
+                .withCycle(now.leaderBalance().cycleInterval(), now.leaderBalance().balancer())
+                .withReassignments(now.reassignments());
     }
 
     @Override
-    public Optional<String> problemWithName(String name) {
+    public Optional<String> validateName(String name) {
         if (LIVE.contains(name)) {
             return Optional.empty();
         }
         String key = ROOT + "." + name;
-        boolean exists = started.akka().getConfig(ROOT).entrySet().stream()
+        boolean exists = startupSettings.akka().getConfig(ROOT).entrySet().stream()
                 .anyMatch(setting -> setting.getKey().equals(name));
         return Optional.of(
                 exists
@@ -168,15 +168,15 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     }
 
     @Override
-    public boolean isOfController(String name) {
-        return OF_CONTROLLER.contains(name);
+    public boolean isControllerSetting(String name) {
+        return CONTROLLER_KEYS.contains(name);
     }
 
     @Override
-    public Optional<String> problemWith(Map<String, String> settings) {
+    public Optional<String> validate(Map<String, String> settings) {
         try {
             BrokerSettings unused =
-                    SettingsReader.read(config(settings, "brokers").withFallback(started.akka()), List.of());
+                    SettingsReader.read(config(settings, "brokers").withFallback(startupSettings.akka()), List.of());
             return Optional.empty();
         } catch (InvalidSettingsException e) {
             return Optional.of(String.join("; ", e.problems()));

@@ -72,13 +72,13 @@ public final class SettingsLoader {
 
     /** Returns the JVM system properties that are settings, as in {@code java -Dmillrace.x=y}. */
     public static Map<String, String> ofSystemProperties(Properties properties) {
-        Map<String, String> ours = new TreeMap<>();
+        Map<String, String> isMillrace = new TreeMap<>();
         for (String name : properties.stringPropertyNames()) {
             if (name.startsWith(ROOT + ".") || name.startsWith("akka.")) {
-                ours.put(name, properties.getProperty(name));
+                isMillrace.put(name, properties.getProperty(name));
             }
         }
-        return ours;
+        return isMillrace;
     }
 
     private Config merge(Optional<Path> file, Map<String, String> environment, Map<String, String> overrides) {
@@ -89,7 +89,7 @@ public final class SettingsLoader {
                     .withFallback(fromEnvironment(environment))
                     .withFallback(fromFile)
                     .withFallback(defaultsForHeap(Runtime.getRuntime().maxMemory()))
-                    .withFallback(ownReferences())
+                    .withFallback(millraceReferenceConfigs())
                     .withFallback(reference)
                     .resolve();
         } catch (ConfigException e) {
@@ -108,14 +108,14 @@ public final class SettingsLoader {
                         "millrace.client.pending-bytes", heapBytes / 8,
                         "millrace.client.response-memory", heapBytes / 8,
                         "millrace.client.connection-bytes", heapBytes / 16),
-                "default for a heap of " + ByteSize.text(heapBytes));
+                "default for a heap of " + ByteSize.format(heapBytes));
     }
 
     /**
      * Returns the {@code reference.conf} files of Millrace's own modules, to be applied over those of the libraries.
      * They override some Akka defaults, and otherwise the class path order would decide which value wins.
      */
-    private Config ownReferences() {
+    private Config millraceReferenceConfigs() {
         Config own = ConfigFactory.empty();
         try {
             for (URL url :
@@ -202,8 +202,8 @@ public final class SettingsLoader {
         for (Map.Entry<String, String> entry : new TreeMap<>(overrides).entrySet()) {
             String key = entry.getKey();
             String origin = ORIGIN_COMMAND_LINE + key;
-            boolean ours = key.equals(ROOT) || key.startsWith(ROOT + ".");
-            if (ours ? !known.containsKey(key) : !isOfALibrary(key)) {
+            boolean isMillrace = key.equals(ROOT) || key.startsWith(ROOT + ".");
+            if (isMillrace ? !known.containsKey(key) : !isLibraryKey(key)) {
                 problems.add(unknown(key, origin));
             } else {
                 config = config.withValue(key, parse(known.get(key), entry.getValue(), origin));
@@ -212,7 +212,7 @@ public final class SettingsLoader {
         return config;
     }
 
-    private boolean isOfALibrary(String key) {
+    private boolean isLibraryKey(String key) {
         int dot = key.indexOf('.');
         return dot > 0 && reference.root().containsKey(key.substring(0, dot));
     }

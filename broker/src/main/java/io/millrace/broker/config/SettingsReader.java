@@ -3,17 +3,17 @@ package io.millrace.broker.config;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.broker.disk.DiskReserve;
-import io.millrace.controller.ControllerSettings;
+
+import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.metadata.TopicDefaults;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.metadata.TopicSettings.PlainRecordCompression;
-import io.millrace.partition.log.CacheSpace;
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.log.Retention;
-import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.replica.PartitionSettings;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
 import io.millrace.protocol.record.RecordBatch;
@@ -68,7 +68,7 @@ final class SettingsReader {
     private BrokerSettings read() {
         int problemsBefore = problems.size();
         int brokerId = intBetween("broker-id", 0, BROKER_ID_MAX);
-        boolean knowsItself = problems.size() == problemsBefore;
+        boolean brokerIdValid = problems.size() == problemsBefore;
         int messageBytesMax = (int) bytesBetween("max-message-size", KIB, 64 * MIB);
         int requestBytesMax = (int) bytesBetween("max-request-size", KIB, 64 * MIB);
         check(
@@ -81,13 +81,13 @@ final class SettingsReader {
                 "max-request-size",
                 "must be at least 64 KiB less than akka.remote.artery.advanced.maximum-frame-size, which is "
                         + frameBytes + " bytes");
-        BrokerSettings.Cluster cluster = cluster(brokerId, knowsItself);
-        BrokerSettings.FrontDoor frontDoor = frontDoor(requestBytesMax);
+        BrokerSettings.Cluster cluster = cluster(brokerId, brokerIdValid);
+        BrokerSettings.ClientListener clientListener = clientListener(requestBytesMax);
         HostPort httpAddress = hostPort("http");
         BrokerSettings.Http http =
                 new BrokerSettings.Http(httpAddress, advertised("http", httpAddress), !flag("http.read-only"));
-        cluster.seedsDns().ifPresent(dns -> checkIsFound(dns, http.advertised().port()));
-        checkPortsDiffer(cluster.bind(), frontDoor.address(), httpAddress);
+        cluster.seedsDns().ifPresent(dns -> checkDiscoverable(dns, http.advertised().port()));
+        checkPortsDiffer(cluster.bind(), clientListener.address(), httpAddress);
         Path dataDir = path("data-dir").orElseGet(() -> {
             problem("data-dir", "is empty");
             return Path.of(".");
@@ -103,13 +103,13 @@ final class SettingsReader {
                 path("log-file"),
                 logFormat(),
                 cluster,
-                frontDoor,
+                clientListener,
                 http,
                 messageBytesMax,
                 requestBytesMax,
                 (int) bytesBetween("max-decompressed-size", 64 * KIB, RecordBatch.DECOMPRESSED_BYTES_MAX),
                 LogSettings.DEFAULT.withSegmentBytes(bytesBetween("segment-size", 64 * KIB, 1L << 30)),
-                new CacheSpace.Limits(
+                new CacheBudget.Limits(
                         bytesBetween("partition.cache-size", 0, 1L << 30),
                         Runtime.getRuntime().maxMemory() / 100 * intBetween("cache-heap-percent", 0, 90)),
                 raft(frameBytes),
@@ -122,17 +122,17 @@ final class SettingsReader {
                 topicDefaults(),
                 durationBetween("cleanup-interval", Duration.ofSeconds(1), Duration.ofDays(1)),
                 durationBetween("groups.offsets-retention", Duration.ofMinutes(1), Duration.ofDays(3650)),
-                leaders(),
+                leaderBalance(),
                 flag("follower-read"),
                 intBetween("metrics.topics-max", 0, 100_000),
                 durationBetween("shutdown-timeout", Duration.ofSeconds(1), Duration.ofMinutes(10)),
-                new ControllerSettings.Moves(
-                        ControllerSettings.DEFAULT.moves().lookEvery(),
+                new ControllerSettings.ReassignmentSettings(
+                        ControllerSettings.DEFAULT.reassignments().checkInterval(),
                         intBetween("reassignment.max-per-broker", 1, 1_000),
                         durationBetween("replica-replacement-delay", Duration.ofSeconds(1), Duration.ofDays(365)),
                         isAutomatic("replica-rebalance"),
                         quorumSize()),
-                moveThrottle(),
+                reassignmentThrottle(),
                 ConfigFactory.empty());
         return problems.isEmpty() ? AkkaOverlay.applyTo(settings, all) : settings;
     }
@@ -143,7 +143,7 @@ final class SettingsReader {
         return size | 1;
     }
 
-    private long moveThrottle() {
+    private long reassignmentThrottle() {
         long bytesPerSecond = bytesBetween("reassignment.throttle", 0, 1L << 40);
         check(
                 bytesPerSecond == 0 || bytesPerSecond >= MIB,
@@ -158,7 +158,7 @@ final class SettingsReader {
         return mode.equals("auto");
     }
 
-    private BrokerSettings.Leaders leaders() {
+    private BrokerSettings.LeaderBalance leaderBalance() {
         Duration report =
                 durationBetween("leader-balance.report-interval", Duration.ofMillis(100), Duration.ofMinutes(5));
         Duration cycle = durationBetween("leader-balance.cycle-interval", Duration.ofMillis(100), Duration.ofHours(1));
@@ -170,11 +170,11 @@ final class SettingsReader {
                 durationBetween("leader-balance.cooldown", Duration.ZERO, Duration.ofDays(1))
                         .toMillis(),
                 REPORTS_MISSED_MAX * report.toMillis());
-        return new BrokerSettings.Leaders(
+        return new BrokerSettings.LeaderBalance(
                 report, cycle, flag("leader-balance.enabled") ? Optional.of(balancer) : Optional.empty());
     }
 
-    private BrokerSettings.Cluster cluster(int brokerId, boolean knowsItself) {
+    private BrokerSettings.Cluster cluster(int brokerId, boolean brokerIdValid) {
         String name = string("cluster.name");
         check(name.matches("[A-Za-z0-9][A-Za-z0-9_-]{0,63}"), "cluster.name", "must be 1 to 64 of a-z A-Z 0-9 _ -");
         List<HostPort> seeds = new ArrayList<>();
@@ -191,9 +191,9 @@ final class SettingsReader {
                 seeds.isEmpty() || seedsDns.isEmpty(),
                 "cluster.seeds-dns",
                 "cannot be combined with millrace.cluster.seeds; leave one of them empty");
-        List<String> votersGiven = list("cluster.metadata-voters");
+        List<String> configuredVoters = list("cluster.metadata-voters");
         Set<Integer> voters = new TreeSet<>();
-        for (String text : votersGiven) {
+        for (String text : configuredVoters) {
             try {
                 int voter = Integer.parseInt(text);
                 check(
@@ -206,12 +206,12 @@ final class SettingsReader {
             }
         }
         check(
-                votersGiven.size() % 2 == 1 && votersGiven.size() <= 5,
+                configuredVoters.size() % 2 == 1 && configuredVoters.size() <= 5,
                 "cluster.metadata-voters",
-                "must list 1, 3 or 5 brokers, not " + votersGiven.size());
-        check(voters.size() == votersGiven.size(), "cluster.metadata-voters", "lists a broker twice");
+                "must list 1, 3 or 5 brokers, not " + configuredVoters.size());
+        check(voters.size() == configuredVoters.size(), "cluster.metadata-voters", "lists a broker twice");
         check(
-                !knowsItself || !seeds.isEmpty() || seedsDns.isPresent() || voters.contains(brokerId),
+                !brokerIdValid || !seeds.isEmpty() || seedsDns.isPresent() || voters.contains(brokerId),
                 "cluster.seeds",
                 "is empty, so broker " + brokerId + " would bootstrap its own cluster, but it is not among the metadata-voters " + voters);
         HostPort address = hostPort("cluster");
@@ -258,7 +258,7 @@ final class SettingsReader {
      * Checks that DNS discovery can find this broker. A broker on another port is never found, and then does not count
      * as a voter.
      */
-    private void checkIsFound(BrokerSettings.SeedsDns dns, int httpPort) {
+    private void checkDiscoverable(BrokerSettings.SeedsDns dns, int httpPort) {
         int port = dns.port().orElse(httpPort);
         check(
                 port == httpPort,
@@ -267,17 +267,17 @@ final class SettingsReader {
     }
 
     private HostPort advertised(String section, HostPort address) {
-        String given = host(section + ".advertised-host");
-        String host = given.isEmpty() ? address.host() : given;
+        String configured = host(section + ".advertised-host");
+        String host = configured.isEmpty() ? address.host() : configured;
         check(
                 !HostPort.isWildcard(host),
-                section + (given.isEmpty() ? ".host" : ".advertised-host"),
+                section + (configured.isEmpty() ? ".host" : ".advertised-host"),
                 "is " + host + ", which other machines cannot connect to; set millrace." + section + ".advertised-host to this machine's address");
         int port = intBetween(section + ".advertised-port", 0, 65_535);
         return new HostPort(host, port == 0 ? address.port() : port);
     }
 
-    private BrokerSettings.FrontDoor frontDoor(int requestBytesMax) {
+    private BrokerSettings.ClientListener clientListener(int requestBytesMax) {
         HostPort address = hostPort("client");
         Duration timeout = durationBetween("client.request-timeout", Duration.ofMillis(100), Duration.ofMinutes(5));
         Duration timeoutMax =
@@ -290,25 +290,25 @@ final class SettingsReader {
         check(pendingBytes >= requestBytesMax, "client.pending-bytes", "is less than millrace.max-request-size");
         long connectionBytes = bytesBetween("client.connection-bytes", KIB, 1L << 40);
         check(connectionBytes >= requestBytesMax, "client.connection-bytes", "is less than millrace.max-request-size");
-        long answerBytes = bytesBetween("client.response-memory", KIB, 1L << 40);
-        check(answerBytes >= requestBytesMax, "client.response-memory", "is less than millrace.max-request-size");
-        int linkPort = intBetween("client.native-port", 0, 65_535);
-        int advertisedLinkPort = intBetween("client.advertised-native-port", 0, 65_535);
+        long responseBytes = bytesBetween("client.response-memory", KIB, 1L << 40);
+        check(responseBytes >= requestBytesMax, "client.response-memory", "is less than millrace.max-request-size");
+        int nativePort = intBetween("client.native-port", 0, 65_535);
+        int advertisedNativePort = intBetween("client.advertised-native-port", 0, 65_535);
         check(
-                advertisedLinkPort == 0 || linkPort != 0,
+                advertisedNativePort == 0 || nativePort != 0,
                 "client.advertised-native-port",
                 "is set, but millrace.client.native-port is 0 (any free port): set it to the port that is mapped");
-        return new BrokerSettings.FrontDoor(
+        return new BrokerSettings.ClientListener(
                 address,
                 advertised("client", address),
-                linkPort,
-                advertisedLinkPort,
+                nativePort,
+                advertisedNativePort,
                 timeout,
                 timeoutMax,
                 intBetween("client.max-in-flight-requests", 1, 100_000),
                 pendingBytes,
                 connectionBytes,
-                answerBytes,
+                responseBytes,
                 intBetween("client.pending-requests", 1, 10_000_000),
                 intBetween("client.routers", 1, 256));
     }
@@ -327,7 +327,7 @@ final class SettingsReader {
         int messages = intBetween("raft.inflight-messages", 1, 100_000);
         long quiesce = durationBetween("raft.quiesce-after", Duration.ZERO, Duration.ofDays(36_500))
                 .toMillis();
-        long patience = durationBetween("raft.leader-silence-timeout", Duration.ZERO, Duration.ofMinutes(5))
+        long leaderSilenceTimeout = durationBetween("raft.leader-silence-timeout", Duration.ZERO, Duration.ofMinutes(5))
                 .toMillis();
         boolean ordered = heartbeat < electionMin && electionMin <= electionMax;
         check(
@@ -342,7 +342,7 @@ final class SettingsReader {
         return ordered
                 ? new RaftSettings(heartbeat, electionMin, electionMax, notice, append, inflight, messages)
                         .withQuiesceAfterMillis(quiesce)
-                        .withPatienceMillis(patience)
+                        .withLeaderSilenceTimeoutMillis(leaderSilenceTimeout)
                 : RaftSettings.DEFAULT;
     }
 
@@ -388,7 +388,7 @@ final class SettingsReader {
         Duration flushInterval =
                 durationBetween("flush-interval", Duration.ZERO, Duration.ofMillis(TopicSettings.FLUSH_INTERVAL_MAX));
         String name = string("compression.type");
-        Optional<Compression> type = CompressionTypes.named(name);
+        Optional<Compression> type = CompressionTypes.forName(name);
         check(type.isPresent(), "compression.type", "is '" + name + "', but must be one of " + CompressionTypes.ANY);
         int threshold = (int) bytesBetween("compression.threshold", 0, PlainRecordCompression.THRESHOLD_BYTES_MAX);
         return new TopicDefaults(
@@ -487,12 +487,12 @@ final class SettingsReader {
         }
     }
 
-    private <T> T value(String key, BiFunction<Config, String, T> getter, T otherwise) {
+    private <T> T value(String key, BiFunction<Config, String, T> getter, T fallback) {
         try {
             return getter.apply(config, key);
         } catch (ConfigException e) {
             problem(key, "cannot be read: " + reasonIn(e));
-            return otherwise;
+            return fallback;
         }
     }
 
@@ -503,8 +503,8 @@ final class SettingsReader {
         return message.startsWith(origin) ? message.substring(origin.length()) : message;
     }
 
-    private void check(boolean holds, String key, String problem) {
-        if (!holds) {
+    private void check(boolean valid, String key, String problem) {
+        if (!valid) {
             problem(key, problem);
         }
     }

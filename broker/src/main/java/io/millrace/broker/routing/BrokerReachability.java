@@ -10,9 +10,9 @@ import akka.actor.typed.javadsl.Receive;
 import akka.cluster.ClusterEvent;
 import akka.cluster.Member;
 import akka.cluster.UniqueAddress;
-import io.millrace.controller.LocalReachability;
-import io.millrace.partition.replica.BrokerRole;
-import io.millrace.partition.replica.BrokerWatch;
+import io.millrace.controller.liveness.LocalReachability;
+import io.millrace.partition.hosting.BrokerRole;
+import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
 import java.util.function.Consumer;
 
 /**
@@ -21,9 +21,9 @@ import java.util.function.Consumer;
  */
 public final class BrokerReachability extends AbstractBehavior<ClusterEvent.ClusterDomainEvent> {
     private final ActorRef<LeaderDirectory.Command> directory;
-    private final BrokerWatch watch;
+    private final BrokerReachabilityWatcher watch;
     private final Consumer<Member> onMemberUp;
-    private final BrokerProcesses<UniqueAddress> processes = new BrokerProcesses<>();
+    private final BrokerIncarnations<UniqueAddress> incarnations = new BrokerIncarnations<>();
 
     /**
      * Creates the behavior.
@@ -31,14 +31,14 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
      * @param onMemberUp called for each member that is Up, including this broker
      */
     public static Behavior<ClusterEvent.ClusterDomainEvent> create(
-            ActorRef<LeaderDirectory.Command> directory, BrokerWatch watch, Consumer<Member> onMemberUp) {
+            ActorRef<LeaderDirectory.Command> directory, BrokerReachabilityWatcher watch, Consumer<Member> onMemberUp) {
         return Behaviors.setup(context -> new BrokerReachability(context, directory, watch, onMemberUp));
     }
 
     private BrokerReachability(
             ActorContext<ClusterEvent.ClusterDomainEvent> context,
             ActorRef<LeaderDirectory.Command> directory,
-            BrokerWatch watch,
+            BrokerReachabilityWatcher watch,
             Consumer<Member> onMemberUp) {
         super(context);
         this.directory = directory;
@@ -61,44 +61,44 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
 
     private Behavior<ClusterEvent.ClusterDomainEvent> onUp(ClusterEvent.MemberUp event) {
         log("{} is up", event.member());
-        tell(event.member(), true);
+        publish(event.member(), true);
         onMemberUp.accept(event.member());
         return this;
     }
 
     private Behavior<ClusterEvent.ClusterDomainEvent> onDowned(ClusterEvent.MemberDowned event) {
-        tell(event.member(), false);
+        publish(event.member(), false);
         return this;
     }
 
     private Behavior<ClusterEvent.ClusterDomainEvent> onRemoved(ClusterEvent.MemberRemoved event) {
         log("{} has left", event.member());
         BrokerRole.brokerIn(event.member().getRoles()).ifPresent(id -> {
-            processes.left(id, event.member().uniqueAddress());
-            if (!processes.hasAny(id)) {
-                directory.tell(new LeaderDirectory.Gone(id));
+            incarnations.remove(id, event.member().uniqueAddress());
+            if (!incarnations.hasAny(id)) {
+                directory.tell(new LeaderDirectory.BrokerRemoved(id));
             }
-            tell(id, false);
+            publish(id, false);
         });
         return this;
     }
 
     private Behavior<ClusterEvent.ClusterDomainEvent> onUnreachable(ClusterEvent.UnreachableMember event) {
         log("{} is unreachable", event.member());
-        tell(event.member(), false);
+        publish(event.member(), false);
         return this;
     }
 
     private Behavior<ClusterEvent.ClusterDomainEvent> onReachable(ClusterEvent.ReachableMember event) {
         log("{} is reachable again", event.member());
-        tell(event.member(), true);
+        publish(event.member(), true);
         return this;
     }
 
-    private void tell(Member member, boolean canBeReached) {
+    private void publish(Member member, boolean reachable) {
         BrokerRole.brokerIn(member.getRoles()).ifPresent(id -> {
-            processes.seen(id, member.uniqueAddress(), canBeReached);
-            tell(id, canBeReached);
+            incarnations.update(id, member.uniqueAddress(), reachable);
+            publish(id, reachable);
         });
     }
 
@@ -106,15 +106,15 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
      * Publishes a broker's reachability. Quiesced replicas that relied on a lost incarnation are woken even if another
      * one has the same id.
      */
-    private void tell(int brokerId, boolean wasFound) {
-        boolean canBeReached = processes.canBeReached(brokerId);
-        if (processes.hasAny(brokerId)) {
-            directory.tell(new LeaderDirectory.Reachability(brokerId, canBeReached));
+    private void publish(int brokerId, boolean incarnationReachable) {
+        boolean reachable = incarnations.isReachable(brokerId);
+        if (incarnations.hasAny(brokerId)) {
+            directory.tell(new LeaderDirectory.Reachability(brokerId, reachable));
         }
-        if (!wasFound) {
+        if (!incarnationReachable) {
             watch.unreachable(brokerId);
         }
-        if (canBeReached) {
+        if (reachable) {
             watch.reachable(brokerId);
         }
     }
@@ -126,9 +126,9 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
                 .isPresent()) {
             return;
         }
-        String who = BrokerRole.brokerIn(member.getRoles()).isPresent()
+        String name = BrokerRole.brokerIn(member.getRoles()).isPresent()
                 ? "Broker " + BrokerRole.brokerIn(member.getRoles()).getAsInt()
                 : "Member " + member.getRoles();
-        getContext().getLog().info(message, who + " (" + member.address().hostPort() + ")");
+        getContext().getLog().info(message, name + " (" + member.address().hostPort() + ")");
     }
 }

@@ -1,7 +1,7 @@
 package io.millrace.broker.routing;
 
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.replica.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionCommand;
 import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 

@@ -10,9 +10,9 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.actor.typed.receptionist.Receptionist;
 import akka.actor.typed.receptionist.ServiceKey;
-import io.millrace.partition.replica.ControlMessage;
-import io.millrace.partition.replica.LeaderObserved;
-import io.millrace.partition.replica.PartitionCommand;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Local replicas report what they observe. A directory forwards only first-hand information to other brokers: that a
  * <em>local</em> replica leads in a term, or no longer leads. A newly discovered directory gets all current claims, and
- * each claim is resent until it is acknowledged ({@link UntoldClaims}).
+ * each claim is resent until it is acknowledged ({@link PendingLeaderUpdates}).
  *
  * <p>A higher term always supersedes a lower one. A term has one leader, whose claims arrive in the order in which its
  * broker sent them. The last writer of the highest term therefore wins, regardless of the order between brokers.
@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Command> {
     static final ServiceKey<Command> KEY = ServiceKey.create(Command.class, "millrace-leader-directory");
-    private static final Duration TELL_AGAIN_AFTER = Duration.ofSeconds(1);
+    private static final Duration RESEND_DELAY = Duration.ofSeconds(1);
 
     public sealed interface Command {}
 
@@ -50,8 +50,8 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     public record Subscribe(ActorRef<LeaderChanged> subscriber) implements Command {}
 
     /** Removes the entries of deleted topics. */
-    public record Forget(Set<Long> topicIds) implements Command {
-        public Forget {
+    public record RemoveTopics(Set<Long> topicIds) implements Command {
+        public RemoveTopics {
             topicIds = Set.copyOf(topicIds);
         }
     }
@@ -60,12 +60,12 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     public record Reachability(int brokerId, boolean reachable) implements Command {}
 
     /** A broker has left or was replaced by a new incarnation, so its actors no longer exist. */
-    public record Gone(int brokerId) implements Command {}
+    public record BrokerRemoved(int brokerId) implements Command {}
 
     /** A batch of claims from another broker's directory, which expects an acknowledgement. */
     @SerialName("leader-directory.update")
     record Claims(String clusterId, long number, List<Claim> claims, ActorRef<Command> from)
-            implements Command, ControlMessage {
+            implements Command, JacksonSerializable {
         Claims {
             claims = List.copyOf(claims);
         }
@@ -84,9 +84,9 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     /** The acknowledgement of a batch of claims. */
     @SerialName("leader-directory.ack")
-    record Heard(long number, ActorRef<Command> by) implements Command, ControlMessage {}
+    record Heard(long number, ActorRef<Command> by) implements Command, JacksonSerializable {}
 
-    private enum TellAgain implements Command {
+    private enum Resend implements Command {
         INSTANCE
     }
 
@@ -102,9 +102,9 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     private final Set<Integer> unreachable = new HashSet<>();
     private final List<ActorRef<LeaderChanged>> subscribers = new ArrayList<>();
-    private final Map<ActorRef<Command>, UntoldClaims> peers = new HashMap<>();
+    private final Map<ActorRef<Command>, PendingLeaderUpdates> peers = new HashMap<>();
     /** The sequence number of the last batch of claims that was sent. */
-    private long lastPart;
+    private long lastBatchNumber;
 
     private final TimerScheduler<Command> timers;
 
@@ -141,11 +141,11 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         return newReceiveBuilder()
                 .onMessage(Observed.class, this::onObserved)
                 .onMessage(Claims.class, this::onClaims)
-                .onMessage(Heard.class, this::onHeard)
-                .onMessageEquals(TellAgain.INSTANCE, this::onTellAgain)
+                .onMessage(Heard.class, this::onAcknowledged)
+                .onMessageEquals(Resend.INSTANCE, this::onResend)
                 .onMessage(Reachability.class, this::onReachability)
-                .onMessage(Gone.class, this::onGone)
-                .onMessage(Forget.class, this::onForget)
+                .onMessage(BrokerRemoved.class, this::onBrokerRemoved)
+                .onMessage(RemoveTopics.class, this::onRemoveTopics)
                 .onMessage(Listing.class, this::onListing)
                 .onMessage(Subscribe.class, this::onSubscribe)
                 .onMessage(Unsubscribed.class, this::onUnsubscribed)
@@ -160,17 +160,17 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         OptionalInt broker = ref == null ? observed.leader() : OptionalInt.of(brokerId);
         // A local follower learns the leader's id but not its actor, and may briefly lose track of the leader. Neither
         // must overwrite the leader's own claim. If that claim was from the local replica, withdraw() handles it.
-        boolean knowsLess = ref == null && isKnownToLeadIn(observed.term(), key);
-        boolean changed = !knowsLess && merge(key, observed.term(), broker, ref);
+        boolean isLessInformative = ref == null && isKnownToLeadIn(observed.term(), key);
+        boolean changed = !isLessInformative && merge(key, observed.term(), broker, ref);
         if (ref != null) {
             Claim claim = new Claim(key.topicId(), key.partition(), observed.term(), brokerId, ref);
             ownClaims.put(key, claim);
-            tellPeers(claim);
+            sendToPeers(claim);
         } else {
             withdraw(key);
         }
         if (changed) {
-            tellSubscribers(key);
+            notifySubscribers(key);
         }
         return this;
     }
@@ -179,10 +179,10 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
     private void withdraw(PartitionKey key) {
         Claim claim = ownClaims.remove(key);
         if (claim != null) {
-            tellPeers(new Claim(claim.topicId(), claim.partition(), claim.term(), brokerId, null));
+            sendToPeers(new Claim(claim.topicId(), claim.partition(), claim.term(), brokerId, null));
             if (isKnownToLeadIn(claim.term(), key)) {
                 leaders.put(key, new Leader(claim.term(), OptionalInt.empty(), null, true));
-                tellSubscribers(key);
+                notifySubscribers(key);
             }
         }
     }
@@ -199,7 +199,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         for (Claim claim : message.claims()) {
             OptionalInt broker = claim.ref() == null ? OptionalInt.empty() : OptionalInt.of(claim.brokerId());
             if (claim.brokerId() != brokerId && merge(claim.key(), claim.term(), broker, claim.ref())) {
-                tellSubscribers(claim.key());
+                notifySubscribers(claim.key());
             }
         }
         message.from().tell(new Heard(message.number(), getContext().getSelf()));
@@ -224,32 +224,32 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
             leaders.forEach((key, leader) -> {
                 if (leader.broker().equals(OptionalInt.of(message.brokerId()))) {
                     leaders.put(key, leader.reachable(message.reachable()));
-                    tellSubscribers(key);
+                    notifySubscribers(key);
                 }
             });
         }
         return this;
     }
 
-    private Behavior<Command> onGone(Gone message) {
+    private Behavior<Command> onBrokerRemoved(BrokerRemoved message) {
         unreachable.remove(message.brokerId());
         leaders.forEach((key, leader) -> {
             if (leader.broker().equals(OptionalInt.of(message.brokerId()))) {
                 leaders.put(key, new Leader(leader.term(), OptionalInt.empty(), null, true));
-                tellSubscribers(key);
+                notifySubscribers(key);
             }
         });
         return this;
     }
 
-    private Behavior<Command> onForget(Forget message) {
+    private Behavior<Command> onRemoveTopics(RemoveTopics message) {
         ownClaims.keySet().removeIf(key -> message.topicIds().contains(key.topicId()));
         leaders.keySet().removeIf(key -> {
-            boolean gone = message.topicIds().contains(key.topicId());
-            if (gone) {
-                tellSubscribers(key);
+            boolean deleted = message.topicIds().contains(key.topicId());
+            if (deleted) {
+                notifySubscribers(key);
             }
-            return gone;
+            return deleted;
         });
         return this;
     }
@@ -259,8 +259,8 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         others.remove(getContext().getSelf());
         peers.keySet().retainAll(others);
         others.forEach(
-                peer -> peers.computeIfAbsent(peer, added -> new UntoldClaims(ownClaims.values(), () -> ++lastPart)));
-        peers.forEach(this::tell);
+                peer -> peers.computeIfAbsent(peer, added -> new PendingLeaderUpdates(ownClaims.values(), () -> ++lastBatchNumber)));
+        peers.forEach(this::sendNextBatch);
         return this;
     }
 
@@ -275,49 +275,49 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         return this;
     }
 
-    private void tellPeers(Claim claim) {
+    private void sendToPeers(Claim claim) {
         peers.forEach((peer, claims) -> {
             claims.add(claim);
-            tell(peer, claims);
+            sendNextBatch(peer, claims);
         });
     }
 
-    private void tell(ActorRef<Command> peer, UntoldClaims claims) {
-        if (claims.goesOn()) {
+    private void sendNextBatch(ActorRef<Command> peer, PendingLeaderUpdates claims) {
+        if (claims.startNextBatch()) {
             send(peer, claims);
         }
     }
 
-    private void send(ActorRef<Command> peer, UntoldClaims claims) {
+    private void send(ActorRef<Command> peer, PendingLeaderUpdates claims) {
         peer.tell(new Claims(
                 clusterId.get(),
                 claims.number(),
-                claims.onTheWay(),
+                claims.inFlight(),
                 getContext().getSelf()));
-        if (!timers.isTimerActive(TellAgain.INSTANCE)) {
-            timers.startSingleTimer(TellAgain.INSTANCE, TELL_AGAIN_AFTER);
+        if (!timers.isTimerActive(Resend.INSTANCE)) {
+            timers.startSingleTimer(Resend.INSTANCE, RESEND_DELAY);
         }
     }
 
-    private Behavior<Command> onHeard(Heard message) {
-        UntoldClaims claims = peers.get(message.by());
+    private Behavior<Command> onAcknowledged(Heard message) {
+        PendingLeaderUpdates claims = peers.get(message.by());
         if (claims != null) {
-            claims.heard(message.number());
-            tell(message.by(), claims);
+            claims.acknowledge(message.number());
+            sendNextBatch(message.by(), claims);
         }
         return this;
     }
 
-    private Behavior<Command> onTellAgain() {
+    private Behavior<Command> onResend() {
         peers.forEach((peer, claims) -> {
-            if (claims.isAwaited()) {
+            if (claims.hasBatchInFlight()) {
                 send(peer, claims);
             }
         });
         return this;
     }
 
-    private void tellSubscribers(PartitionKey key) {
+    private void notifySubscribers(PartitionKey key) {
         subscribers.forEach(subscriber -> subscriber.tell(new LeaderChanged(key)));
     }
 }

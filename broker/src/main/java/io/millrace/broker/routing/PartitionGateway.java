@@ -1,7 +1,7 @@
 package io.millrace.broker.routing;
 
 import akka.actor.typed.ActorRef;
-import io.millrace.broker.Failure;
+import io.millrace.broker.api.ApiError;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -17,7 +17,7 @@ public final class PartitionGateway {
     private final LongSupplier clockMillis;
     private final LongSupplier pendingBytesMax;
     private final IntSupplier pendingRequestsMax;
-    private final Traffic traffic;
+    private final RequestListener listener;
     private final AtomicLong pendingBytes = new AtomicLong();
     /**
      * Fetches are counted separately. Most of them are waiting for records, and must not crowd out produce requests.
@@ -37,12 +37,12 @@ public final class PartitionGateway {
             LongSupplier clockMillis,
             LongSupplier pendingBytesMax,
             IntSupplier pendingRequestsMax,
-            Traffic traffic) {
+            RequestListener listener) {
         this.routers = List.copyOf(routers);
         this.clockMillis = clockMillis;
         this.pendingBytesMax = pendingBytesMax;
         this.pendingRequestsMax = pendingRequestsMax;
-        this.traffic = traffic;
+        this.listener = listener;
     }
 
     /** Returns the current time on the clock that deadlines use. */
@@ -50,28 +50,28 @@ public final class PartitionGateway {
         return clockMillis.getAsLong();
     }
 
-    public Call send(PartitionTarget target, Request request, long deadlineMillis) {
+    public PartitionCall send(PartitionTarget target, PartitionRequest request, long deadlineMillis) {
         ActorRef<RequestRouter.Command> router =
                 routers.get(Math.floorMod(target.key().hashCode(), routers.size()));
-        Call call = new Call(target, request, deadlineMillis, router);
+        PartitionCall call = new PartitionCall(target, request, deadlineMillis, router);
         int size = request.sizeBytes();
         int requestsMax = pendingRequestsMax.getAsInt();
         long bytesMax = pendingBytesMax.getAsLong();
-        AtomicInteger pending = request instanceof Request.Fetch ? pendingFetches : pendingOthers;
+        AtomicInteger pending = request instanceof PartitionRequest.Fetch ? pendingFetches : pendingOthers;
         if (pending.incrementAndGet() > requestsMax) {
             pending.decrementAndGet();
-            call.fail(new Failure.Overloaded(requestsMax + " requests are pending on this broker", 0));
+            call.fail(new ApiError.Overloaded(requestsMax + " requests are pending on this broker", 0));
         } else if (pendingBytes.addAndGet(size) > bytesMax) {
             release(pending, size);
-            call.fail(new Failure.Overloaded("too many bytes are pending on this broker", bytesMax));
+            call.fail(new ApiError.Overloaded("too many bytes are pending on this broker", bytesMax));
         } else {
             // Register the callback before the router gets the call, so that no completion is missed. The returned
             // stage is not needed.
             long beginNanos = System.nanoTime();
-            var unused = call.answer().whenComplete((reply, thrown) -> {
+            var unused = call.response().whenComplete((reply, thrown) -> {
                 release(pending, size);
                 if (thrown == null) {
-                    traffic.answered(target, request, reply, System.nanoTime() - beginNanos);
+                    listener.onResponse(target, request, reply, System.nanoTime() - beginNanos);
                 }
             });
             router.tell(new RequestRouter.Route(call));

@@ -7,11 +7,11 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.millrace.partition.replica.PartitionCommand;
-import io.millrace.partition.replica.PartitionReply;
-import io.millrace.partition.replica.PartitionStatus;
-import io.millrace.partition.replica.PeerRouter;
-import io.millrace.partition.replica.ReplicaId;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -24,12 +24,12 @@ import java.util.stream.Collectors;
 
 /**
  * An actor that queries the status of replicas, whether they lead or not. It serves administrative requests and is not
- * on the data path. At most {@value #OPEN_MAX} queries per broker are in flight, so a slow broker delays only its own
+ * on the data path. At most {@value #IN_FLIGHT_MAX} queries per broker are in flight, so a slow broker delays only its own
  * replicas.
  */
 public final class ReplicaInspector extends AbstractBehavior<ReplicaInspector.Command> {
     /** The maximum number of queries in flight to one broker, per inspection. */
-    static final int OPEN_MAX = 256;
+    static final int IN_FLIGHT_MAX = 256;
 
     public sealed interface Command {}
 
@@ -42,7 +42,7 @@ public final class ReplicaInspector extends AbstractBehavior<ReplicaInspector.Co
     public record Inspect(
             Collection<ReplicaId> replicas,
             Duration timeout,
-            CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> answer)
+            CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> result)
             implements Command {
         public Inspect {
             replicas = List.copyOf(replicas);
@@ -51,31 +51,31 @@ public final class ReplicaInspector extends AbstractBehavior<ReplicaInspector.Co
 
     private record Replied(PartitionReply reply) implements Command {}
 
-    private record TimedOut(Look look) implements Command {}
+    private record TimedOut(Inspection inspection) implements Command {}
 
     /** An inspection in progress, with the results so far. */
-    private static final class Look {
+    private static final class Inspection {
         private final Map<ReplicaId, Optional<PartitionStatus>> statuses = new HashMap<>();
-        private final CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> answer;
+        private final CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> result;
         /** The number of replicas that have neither responded nor been found unreachable. */
-        private int unknown;
+        private int outstanding;
 
-        Look(Inspect wanted) {
-            this.answer = wanted.answer();
-            wanted.replicas().forEach(replica -> statuses.put(replica, Optional.empty()));
-            this.unknown = statuses.size();
+        Inspection(Inspect request) {
+            this.result = request.result();
+            request.replicas().forEach(replica -> statuses.put(replica, Optional.empty()));
+            this.outstanding = statuses.size();
         }
     }
 
     /** The replicas on one broker that an inspection still has to query. */
-    private record Lane(Look look, Iterator<ReplicaId> rest) {}
+    private record BrokerQueue(Inspection inspection, Iterator<ReplicaId> remaining) {}
 
-    private record Open(Lane lane, ReplicaId replica) {}
+    private record Query(BrokerQueue queue, ReplicaId replica) {}
 
     private final TimerScheduler<Command> timers;
     private final PeerRouter replicas;
     private final ActorRef<PartitionReply> replies;
-    private final Map<Long, Open> open = new HashMap<>();
+    private final Map<Long, Query> inFlight = new HashMap<>();
     private long lastId;
 
     public static Behavior<Command> create(PeerRouter replicas) {
@@ -100,56 +100,56 @@ public final class ReplicaInspector extends AbstractBehavior<ReplicaInspector.Co
     }
 
     private Behavior<Command> onInspect(Inspect message) {
-        Look look = new Look(message);
-        timers.startSingleTimer(look, new TimedOut(look), message.timeout());
+        Inspection inspection = new Inspection(message);
+        timers.startSingleTimer(inspection, new TimedOut(inspection), message.timeout());
         Map<Integer, List<ReplicaId>> byBroker =
-                look.statuses.keySet().stream().collect(Collectors.groupingBy(ReplicaId::brokerId));
+                inspection.statuses.keySet().stream().collect(Collectors.groupingBy(ReplicaId::brokerId));
         for (List<ReplicaId> ofBroker : byBroker.values()) {
-            Lane lane = new Lane(look, ofBroker.iterator());
-            for (int i = 0; i < OPEN_MAX; i++) {
-                askNext(lane);
+            BrokerQueue queue = new BrokerQueue(inspection, ofBroker.iterator());
+            for (int i = 0; i < IN_FLIGHT_MAX; i++) {
+                queryNext(queue);
             }
         }
-        return endIfKnown(look);
+        return finishIfComplete(inspection);
     }
 
-    private void askNext(Lane lane) {
-        while (lane.rest.hasNext()) {
-            ReplicaId replica = lane.rest.next();
+    private void queryNext(BrokerQueue queue) {
+        while (queue.remaining.hasNext()) {
+            ReplicaId replica = queue.remaining.next();
             long id = ++lastId;
-            if (replicas.tell(replica, new PartitionCommand.GetStatus(id, replies))) {
-                open.put(id, new Open(lane, replica));
+            if (replicas.send(replica, new PartitionCommand.GetStatus(id, replies))) {
+                inFlight.put(id, new Query(queue, replica));
                 return;
             }
-            lane.look.unknown--;
+            queue.inspection.outstanding--;
         }
     }
 
     private Behavior<Command> onReplied(Replied message) {
-        Open answered = open.remove(message.reply().requestId());
-        if (answered == null) {
+        Query query = inFlight.remove(message.reply().requestId());
+        if (query == null) {
             return this; // the inspection has timed out
         }
-        Look look = answered.lane.look;
+        Inspection inspection = query.queue.inspection;
         if (message.reply() instanceof PartitionReply.Status status) {
-            look.statuses.put(answered.replica, Optional.of(status.status()));
+            inspection.statuses.put(query.replica, Optional.of(status.status()));
         }
-        look.unknown--;
-        askNext(answered.lane);
-        return endIfKnown(look);
+        inspection.outstanding--;
+        queryNext(query.queue);
+        return finishIfComplete(inspection);
     }
 
-    private Behavior<Command> endIfKnown(Look look) {
-        if (look.unknown == 0) {
-            timers.cancel(look);
-            look.answer.complete(look.statuses);
+    private Behavior<Command> finishIfComplete(Inspection inspection) {
+        if (inspection.outstanding == 0) {
+            timers.cancel(inspection);
+            inspection.result.complete(inspection.statuses);
         }
         return this;
     }
 
     private Behavior<Command> onTimedOut(TimedOut message) {
-        open.values().removeIf(one -> one.lane.look == message.look());
-        message.look().answer.complete(message.look().statuses);
+        inFlight.values().removeIf(one -> one.queue.inspection == message.inspection());
+        message.inspection().result.complete(message.inspection().statuses);
         return this;
     }
 }

@@ -7,11 +7,11 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.millrace.broker.Failure;
-import io.millrace.partition.replica.PartitionCommand;
-import io.millrace.partition.replica.PartitionReply;
-import io.millrace.partition.state.ProducerBatch;
-import io.millrace.partition.state.SequenceVerdict;
+import io.millrace.broker.api.ApiError;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.SequenceVerdict;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -44,13 +44,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RequestRouter extends AbstractBehavior<RequestRouter.Command> {
     /** The retry delay after a "not leader" response while the directory knows no other leader. */
-    static final Duration RETRY_AFTER = Duration.ofMillis(50);
+    static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
     public sealed interface Command {}
 
-    record Route(Call call) implements Command {}
+    record Route(PartitionCall call) implements Command {}
 
-    record Cancel(Call call) implements Command {}
+    record Cancel(PartitionCall call) implements Command {}
 
     private record Replied(PartitionReply reply) implements Command {}
 
@@ -65,15 +65,15 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     /** A request in the router. Only the router modifies it. */
     private static final class Pending {
         final long id;
-        final Call call;
+        final PartitionCall call;
         /** Whether the request is at the local replica, and therefore in no queue. */
-        boolean isHere;
+        boolean atLocalReplica;
         /** The leader that the request was sent to, or null while it waits. */
         @Nullable ActorRef<PartitionCommand> sentTo;
         /** The failure that the last leader reported, if any. */
         @Nullable String problem;
 
-        Pending(long id, Call call) {
+        Pending(long id, PartitionCall call) {
             this.id = id;
             this.call = call;
         }
@@ -82,8 +82,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             return call.deadlineMillis();
         }
 
-        boolean mayBeRepeated() {
-            return call.request().mayBeRepeated();
+        boolean isRetriable() {
+            return call.request().isRetriable();
         }
     }
 
@@ -98,7 +98,7 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     }
 
     /** The pending requests of one partition, in arrival order. */
-    private static final class Lane {
+    private static final class PartitionQueue {
         final TreeMap<Long, Pending> requests = new TreeMap<>();
         /** The number of requests that are not at a leader. */
         int waiting;
@@ -108,15 +108,15 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
 
     private final TimerScheduler<Command> timers;
     private final LeaderView view;
-    private final LocalReplicas here;
+    private final LocalReplicas localReplicas;
     private final IntFunction<Optional<String>> clientAddressOf;
     private final LongSupplier clockMillis;
     private final ActorRef<PartitionReply> replies;
 
     private final Map<Long, Pending> pending = new HashMap<>();
-    private final Map<Call, Pending> byCall = new HashMap<>();
+    private final Map<PartitionCall, Pending> byCall = new HashMap<>();
     /** The queues of the partitions that have pending requests. */
-    private final Map<PartitionKey, Lane> lanes = new HashMap<>();
+    private final Map<PartitionKey, PartitionQueue> queues = new HashMap<>();
 
     private final TreeSet<Pending> byDeadline =
             new TreeSet<>(Comparator.comparingLong(Pending::deadlineMillis).thenComparingLong(p -> p.id));
@@ -133,11 +133,11 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     public static Behavior<Command> create(
             LeaderView view,
             ActorRef<LeaderDirectory.Command> directory,
-            LocalReplicas here,
+            LocalReplicas localReplicas,
             IntFunction<Optional<String>> clientAddressOf,
             LongSupplier clockMillis) {
         return Behaviors.setup(context -> Behaviors.withTimers(
-                timers -> new RequestRouter(context, timers, view, directory, here, clientAddressOf, clockMillis)));
+                timers -> new RequestRouter(context, timers, view, directory, localReplicas, clientAddressOf, clockMillis)));
     }
 
     private RequestRouter(
@@ -145,13 +145,13 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             TimerScheduler<Command> timers,
             LeaderView view,
             ActorRef<LeaderDirectory.Command> directory,
-            LocalReplicas here,
+            LocalReplicas localReplicas,
             IntFunction<Optional<String>> clientAddressOf,
             LongSupplier clockMillis) {
         super(context);
         this.timers = timers;
         this.view = view;
-        this.here = here;
+        this.localReplicas = localReplicas;
         this.clientAddressOf = clientAddressOf;
         this.clockMillis = clockMillis;
         this.replies = context.messageAdapter(PartitionReply.class, Replied::new);
@@ -172,14 +172,14 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     }
 
     private Behavior<Command> onRoute(Route message) {
-        Call call = message.call();
+        PartitionCall call = message.call();
         if (call.isCancelled()) {
             call.drop();
             return this;
         }
         long now = clockMillis.getAsLong();
         if (call.deadlineMillis() <= now) {
-            call.fail(new Failure.DeadlinePassed());
+            call.fail(new ApiError.RequestTimedOut());
             return this;
         }
         Pending request = new Pending(++lastId, call);
@@ -187,25 +187,25 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         byCall.put(call, request);
         byDeadline.add(request);
         armTimer();
-        if (call.request().mayAskAnyReplica()
-                && here.tell(call.target(), call.request().command(request.id, now, replies))) {
-            request.isHere = true;
+        if (call.request().allowsFollower()
+                && localReplicas.tell(call.target(), call.request().command(request.id, now, replies))) {
+            request.atLocalReplica = true;
         } else {
-            queue(request, now);
+            enqueue(request, now);
         }
         return this;
     }
 
-    private void queue(Pending request, long now) {
+    private void enqueue(Pending request, long now) {
         PartitionKey key = request.call.target().key();
-        Lane lane = lanes.computeIfAbsent(key, k -> new Lane());
-        lane.requests.put(request.id, request);
-        lane.waiting++;
+        PartitionQueue partitionQueue = queues.computeIfAbsent(key, k -> new PartitionQueue());
+        partitionQueue.requests.put(request.id, request);
+        partitionQueue.waiting++;
         ActorRef<PartitionCommand> leader = readyLeader(key);
         // To keep the order, a request waits if an earlier one is waiting.
-        if (leader != null && lane.waiting == 1) {
-            if (leader.equals(lane.leader)) {
-                send(lane, request, leader, now);
+        if (leader != null && partitionQueue.waiting == 1) {
+            if (leader.equals(partitionQueue.leader)) {
+                send(partitionQueue, request, leader, now);
             } else {
                 sendWaiting(key);
             }
@@ -219,36 +219,36 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             return this; // Already ended by its deadline, a cancellation or a leader change.
         }
         PartitionTarget target = request.call.target();
-        if (request.isHere
+        if (request.atLocalReplica
                 && (reply instanceof PartitionReply.NotLeader || reply instanceof PartitionReply.ReplicaFailed)) {
-            request.isHere = false;
-            queue(request, clockMillis.getAsLong());
+            request.atLocalReplica = false;
+            enqueue(request, clockMillis.getAsLong());
         } else if (reply instanceof PartitionReply.NotLeader) {
-            waitForAnother(request, null);
+            retryLater(request, null);
         } else if (reply instanceof PartitionReply.ReplicaFailed failed) {
-            waitForAnother(request, failed.problem());
-        } else if (reply instanceof PartitionReply.OutcomeUnknown && request.mayBeRepeated()) {
-            waitForAnother(request, null);
+            retryLater(request, failed.problem());
+        } else if (reply instanceof PartitionReply.OutcomeUnknown && request.isRetriable()) {
+            retryLater(request, null);
         } else if (reply instanceof PartitionReply.OutcomeUnknown) {
             fail(request, outcomeUnknown(target, "the leader lost leadership before the write was committed"));
         } else if (reply instanceof PartitionReply.Overloaded overloaded) {
-            fail(request, new Failure.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
+            fail(request, new ApiError.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
         } else if (reply instanceof PartitionReply.DiskFull) {
-            fail(request, new Failure.DiskFull(target.topic(), target.partition()));
+            fail(request, new ApiError.DiskFull(target.topic(), target.partition()));
         } else if (reply instanceof PartitionReply.NotEnoughReplicas few) {
             fail(
                     request,
-                    new Failure.NotEnoughReplicas(target.topic(), target.partition(), few.inSync(), few.required()));
-        } else if (reply instanceof PartitionReply.SequenceRefused refused) {
-            fail(request, failureOf(refused, target));
+                    new ApiError.NotEnoughReplicas(target.topic(), target.partition(), few.inSync(), few.required()));
+        } else if (reply instanceof PartitionReply.SequenceRejected refused) {
+            fail(request, toApiError(refused, target));
         } else if (reply instanceof PartitionReply.OffsetOutOfRange range
-                && request.call.request() instanceof Request.Fetch fetch) {
+                && request.call.request() instanceof PartitionRequest.Fetch fetch) {
             fail(
                     request,
-                    new Failure.OffsetOutOfRange(
+                    new ApiError.OffsetOutOfRange(
                             target.topic(), target.partition(), fetch.offset(), range.earliest(), range.latest()));
         } else {
-            end(request);
+            remove(request);
             request.call.succeed(reply);
         }
         return this;
@@ -257,35 +257,35 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     /**
      * Requeues a request that is safe to send again. It goes to another leader, or to the same one when that is ready.
      */
-    private void waitForAnother(Pending request, @Nullable String problem) {
-        ActorRef<PartitionCommand> refusedBy = request.sentTo;
+    private void retryLater(Pending request, @Nullable String problem) {
+        ActorRef<PartitionCommand> rejectedBy = request.sentTo;
         request.problem = problem;
         PartitionKey key = request.call.target().key();
         if (request.call.isCancelled()) {
             drop(request);
         } else {
-            backToWaiting(lanes.get(key), request);
+            backToWaiting(queues.get(key), request);
         }
         ActorRef<PartitionCommand> leader = readyLeader(key);
-        if (leader != null && !leader.equals(refusedBy)) {
+        if (leader != null && !leader.equals(rejectedBy)) {
             sendWaiting(key);
         } else if (leader != null && !timers.isTimerActive(key)) {
-            timers.startSingleTimer(key, new Retry(key), RETRY_AFTER);
+            timers.startSingleTimer(key, new Retry(key), RETRY_DELAY);
         }
     }
 
     private Behavior<Command> onChanged(Changed message) {
-        Lane lane = lanes.get(message.partition());
-        if (lane == null) {
+        PartitionQueue partitionQueue = queues.get(message.partition());
+        if (partitionQueue == null) {
             return this;
         }
         ActorRef<PartitionCommand> leader = readyLeader(message.partition());
-        for (Pending request : List.copyOf(lane.requests.values())) {
+        for (Pending request : List.copyOf(partitionQueue.requests.values())) {
             if (request.sentTo != null && !request.sentTo.equals(leader)) {
-                if (!request.mayBeRepeated()) {
+                if (!request.isRetriable()) {
                     fail(request, outcomeUnknown(request.call.target(), "the leader was lost"));
                 } else {
-                    backToWaiting(lane, request);
+                    backToWaiting(partitionQueue, request);
                 }
             }
         }
@@ -301,23 +301,23 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
     private Behavior<Command> onCancel(Cancel message) {
         Pending request = byCall.get(message.call());
         if (request != null && (request.sentTo == null || !request.call.hasRecords())) {
-            letGo(request);
+            abandonFetch(request);
             drop(request);
         }
         return this;
     }
 
     private void drop(Pending request) {
-        end(request);
+        remove(request);
         request.call.drop();
     }
 
     /** Cancels a fetch at its replica, where it would otherwise occupy a slot until its wait expires. */
-    private void letGo(Pending request) {
-        if (request.call.request() instanceof Request.Fetch) {
-            PartitionCommand abandon = new PartitionCommand.AbandonFetch(request.id, replies);
-            if (request.isHere) {
-                here.tell(request.call.target(), abandon);
+    private void abandonFetch(Pending request) {
+        if (request.call.request() instanceof PartitionRequest.Fetch) {
+            PartitionCommand abandon = new PartitionCommand.CancelFetch(request.id, replies);
+            if (request.atLocalReplica) {
+                localReplicas.tell(request.call.target(), abandon);
             } else if (request.sentTo != null) {
                 request.sentTo.tell(abandon);
             }
@@ -329,71 +329,71 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         long now = clockMillis.getAsLong();
         while (!byDeadline.isEmpty() && byDeadline.first().deadlineMillis() <= now) {
             Pending request = byDeadline.first();
-            fail(request, failureAtDeadline(request));
+            fail(request, timeoutError(request));
         }
         armTimer();
         return this;
     }
 
-    private Failure failureAtDeadline(Pending request) {
+    private ApiError timeoutError(Pending request) {
         PartitionTarget target = request.call.target();
         if (request.sentTo != null && request.call.request().isChange()) {
             return outcomeUnknown(target, "the request timed out before the leader responded");
         }
         if (request.problem != null) {
-            return new Failure.ReplicaFailed(target.topic(), target.partition(), request.problem);
+            return new ApiError.ReplicaFailed(target.topic(), target.partition(), request.problem);
         }
         OptionalInt leader = view.leaderOf(target.key()).map(Leader::broker).orElse(OptionalInt.empty());
         Optional<String> address = leader.isPresent() ? clientAddressOf.apply(leader.getAsInt()) : Optional.empty();
-        return new Failure.NoLeader(target.topic(), target.partition(), leader, address);
+        return new ApiError.NoLeader(target.topic(), target.partition(), leader, address);
     }
 
-    private static Failure outcomeUnknown(PartitionTarget target, String problem) {
-        return new Failure.OutcomeUnknown(target.topic(), OptionalInt.of(target.partition()), problem);
+    private static ApiError outcomeUnknown(PartitionTarget target, String problem) {
+        return new ApiError.OutcomeUnknown(target.topic(), OptionalInt.of(target.partition()), problem);
     }
 
-    private static Failure failureOf(PartitionReply.SequenceRefused refused, PartitionTarget target) {
+    private static ApiError toApiError(PartitionReply.SequenceRejected refused, PartitionTarget target) {
         ProducerBatch batch = refused.batch();
         long producerId = batch.producerId();
         if (refused.verdict() instanceof SequenceVerdict.Fenced fenced) {
-            return new Failure.ProducerFenced(
+            return new ApiError.ProducerFenced(
                     target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
         } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder gap) {
-            return new Failure.OutOfOrderSequence(
+            return new ApiError.OutOfOrderSequence(
                     target.topic(), target.partition(), producerId, batch.baseSequence(), gap.expectedSequence());
         } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
-            return new Failure.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
+            return new ApiError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
         }
-        return new Failure.UnknownProducer(target.topic(), target.partition(), producerId);
+        return new ApiError.UnknownProducer(target.topic(), target.partition(), producerId);
     }
 
     private void sendWaiting(PartitionKey key) {
-        Lane lane = lanes.get(key);
+        PartitionQueue partitionQueue = queues.get(key);
         ActorRef<PartitionCommand> leader = readyLeader(key);
-        if (lane != null && leader != null) {
+        if (partitionQueue != null && leader != null) {
             long now = clockMillis.getAsLong();
-            lane.leader = null;
-            for (Pending request : lane.requests.values()) {
+            partitionQueue.leader = null;
+            for (Pending request : partitionQueue.requests.values()) {
                 if (request.sentTo == null) {
-                    send(lane, request, leader, now);
+                    send(partitionQueue, request, leader, now);
                 } else if (!request.sentTo.equals(leader)) {
                     return; // the old leader may still reject it, and it must then be resent first
                 }
             }
-            lane.leader = leader;
+            partitionQueue.leader = leader;
         }
     }
 
-    private static void backToWaiting(@Nullable Lane lane, Pending request) {
-        if (lane != null && request.sentTo != null) {
+    private static void backToWaiting(@Nullable PartitionQueue partitionQueue, Pending request) {
+        if (partitionQueue != null && request.sentTo != null) {
             request.sentTo = null;
-            lane.waiting++;
+            partitionQueue.waiting++;
         }
     }
 
-    private void send(Lane lane, Pending request, ActorRef<PartitionCommand> leader, long nowMillis) {
+    private void send(PartitionQueue partitionQueue, Pending request, ActorRef<PartitionCommand> leader, long nowMillis) {
         request.sentTo = leader;
-        lane.waiting--;
+        partitionQueue.waiting--;
         leader.tell(request.call.request().command(request.id, nowMillis, replies));
     }
 
@@ -401,21 +401,21 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         return view.leaderOf(key).map(Leader::readyRef).orElse(null);
     }
 
-    private void fail(Pending request, Failure failure) {
-        end(request);
-        request.call.fail(failure);
+    private void fail(Pending request, ApiError error) {
+        remove(request);
+        request.call.fail(error);
     }
 
-    private void end(Pending request) {
+    private void remove(Pending request) {
         pending.remove(request.id);
         byCall.remove(request.call);
         byDeadline.remove(request);
         PartitionKey key = request.call.target().key();
-        Lane lane = lanes.get(key);
-        if (lane != null && lane.requests.remove(request.id) != null) {
-            lane.waiting -= request.sentTo == null ? 1 : 0;
-            if (lane.requests.isEmpty()) {
-                lanes.remove(key);
+        PartitionQueue partitionQueue = queues.get(key);
+        if (partitionQueue != null && partitionQueue.requests.remove(request.id) != null) {
+            partitionQueue.waiting -= request.sentTo == null ? 1 : 0;
+            if (partitionQueue.requests.isEmpty()) {
+                queues.remove(key);
                 timers.cancel(key);
             }
         }

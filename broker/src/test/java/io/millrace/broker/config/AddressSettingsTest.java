@@ -62,7 +62,7 @@ class AddressSettingsTest {
         BrokerSettings settings =
                 load("cluster.host", host, "client.host", host, "http.host", host, "cluster.seeds", "[::1]:9192");
 
-        assertThat(settings.frontDoor().advertised()).hasToString("[::1]:9092");
+        assertThat(settings.clientListener().advertised()).hasToString("[::1]:9092");
         Config akka = settings.akka().getConfig("akka");
         assertThat(akka.getString("remote.artery.canonical.hostname")).isEqualTo("[::1]");
         assertThat(akka.getString("management.http.hostname")).isEqualTo("[::1]");
@@ -79,24 +79,24 @@ class AddressSettingsTest {
     void advertisedPortDoesNotChangeBoundPort() {
         BrokerSettings settings = load("client.advertised-port", "19092", "http.advertised-port", "19192");
 
-        assertThat(settings.frontDoor().address().port()).isEqualTo(9092);
-        assertThat(settings.frontDoor().advertised().port()).isEqualTo(19092);
+        assertThat(settings.clientListener().address().port()).isEqualTo(9092);
+        assertThat(settings.clientListener().advertised().port()).isEqualTo(19092);
         assertThat(settings.akka().getInt("akka.management.http.bind-port")).isEqualTo(9192);
         assertThat(settings.akka().getInt("akka.management.http.port")).isEqualTo(19192);
     }
 
     @Test
     void nativePortBehindPortMappingIsAdvertisedOnlyIfConfigured() {
-        assertThat(load().frontDoor().linkPortForClients(40_000)).isEqualTo(40_000);
-        assertThat(load("client.advertised-port", "1").frontDoor().linkPortForClients(40_000))
+        assertThat(load().clientListener().nativePortForClients(40_000)).isEqualTo(40_000);
+        assertThat(load("client.advertised-port", "1").clientListener().nativePortForClients(40_000))
                 .isZero();
         assertThat(load("client.advertised-port", "1", "client.native-port", "2")
-                        .frontDoor()
-                        .linkPortForClients(2))
+                        .clientListener()
+                        .nativePortForClients(2))
                 .isEqualTo(2);
         assertThat(load("client.native-port", "2", "client.advertised-native-port", "3")
-                        .frontDoor()
-                        .linkPortForClients(2))
+                        .clientListener()
+                        .nativePortForClients(2))
                 .isEqualTo(3);
         assertRejected("client.advertised-native-port", "3");
     }

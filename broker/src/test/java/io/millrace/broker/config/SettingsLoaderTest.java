@@ -26,7 +26,7 @@ class SettingsLoaderTest {
         BrokerSettings settings = load(Map.of());
 
         assertThat(settings.brokerId()).isEqualTo(1);
-        assertThat(settings.frontDoor().address()).isEqualTo(new HostPort("127.0.0.1", 9092));
+        assertThat(settings.clientListener().address()).isEqualTo(new HostPort("127.0.0.1", 9092));
         assertThat(settings.messageBytesMax()).isEqualTo(1 << 20);
         assertThat(settings.cluster().seeds()).isEmpty();
         assertThat(settings.akka().getStringList("akka.cluster.roles")).containsExactly("broker-1");
@@ -93,24 +93,24 @@ class SettingsLoaderTest {
         assertThat(load(Map.of("millrace.rack", "zone-a")).rack()).contains("zone-a");
         assertThat(load(Map.of()).capacity()).isEqualTo(1);
         assertThat(load(Map.of("millrace.capacity-percent", "250")).capacity()).isEqualTo(2.5);
-        assertThat(load(Map.of()).moveBytesPerSecond()).isEqualTo(50 << 20);
-        assertThat(load(Map.of("millrace.reassignment.throttle", "0")).moveBytesPerSecond())
+        assertThat(load(Map.of()).reassignmentBytesPerSecond()).isEqualTo(50 << 20);
+        assertThat(load(Map.of("millrace.reassignment.throttle", "0")).reassignmentBytesPerSecond())
                 .isZero();
-        assertThat(load(Map.of()).moves().balanced()).isFalse();
-        assertThat(load(Map.of("millrace.replica-rebalance", "auto")).moves().balanced())
+        assertThat(load(Map.of()).reassignments().autoRebalance()).isFalse();
+        assertThat(load(Map.of("millrace.replica-rebalance", "auto")).reassignments().autoRebalance())
                 .isTrue();
     }
 
     @Test
     void leaderBalancingIsEnabledByDefault() {
-        assertThat(load(Map.of()).leaders().balancer()).contains(BalancerSettings.DEFAULT);
+        assertThat(load(Map.of()).leaderBalance().balancer()).contains(BalancerSettings.DEFAULT);
         assertThat(load(Map.of("millrace.leader-balance.threshold-percent", "20"))
-                        .leaders()
+                        .leaderBalance()
                         .balancer()
                         .map(BalancerSettings::threshold))
                 .contains(0.2);
         assertThat(load(Map.of("millrace.leader-balance.enabled", "off"))
-                        .leaders()
+                        .leaderBalance()
                         .balancer())
                 .isEmpty();
     }
@@ -131,7 +131,7 @@ class SettingsLoaderTest {
                 SettingsLoader.load(Optional.of(file), environment, Map.of("millrace.http.port", "3003"));
 
         assertThat(settings.cluster().address().port()).isEqualTo(1001);
-        assertThat(settings.frontDoor().address().port()).isEqualTo(2002);
+        assertThat(settings.clientListener().address().port()).isEqualTo(2002);
         assertThat(settings.http().address().port()).isEqualTo(3003);
         assertThat(settings.raft().heartbeatMillis()).isEqualTo(50);
         assertThat(settings.shutdownTimeout()).isEqualTo(Duration.ofSeconds(30));
@@ -198,11 +198,11 @@ class SettingsLoaderTest {
         "millrace.log-fiel, millrace.log-file",
         "millrace.heartbeat-interval, millrace.raft.heartbeat-interval",
     })
-    void unknownKeyIsRejectedWithSuggestion(String given, String meant) {
+    void unknownKeyIsRejectedWithSuggestion(String given, String suggestion) {
         assertThat(problems(Optional.empty(), Map.of(), Map.of(given, "1")))
                 .singleElement()
                 .asString()
-                .contains("unknown setting " + given, meant);
+                .contains("unknown setting " + given, suggestion);
     }
 
     @Test
@@ -273,9 +273,9 @@ class SettingsLoaderTest {
         "millrace.cluster.metadata-voters, '1,1,2', twice",
         "millrace.broker-id, 2, metadata-voters",
     })
-    void conflictingSettingsAreRejected(String key, String value, String about) {
+    void conflictingSettingsAreRejected(String key, String value, String expectedText) {
         assertThat(problems(Optional.empty(), Map.of(), Map.of(key, value)))
-                .anySatisfy(problem -> assertThat(problem).contains(about));
+                .anySatisfy(problem -> assertThat(problem).contains(expectedText));
     }
 
     @Test

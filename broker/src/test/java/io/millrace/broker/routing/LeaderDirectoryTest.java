@@ -8,9 +8,9 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.receptionist.Receptionist;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.partition.replica.LeaderObserved;
-import io.millrace.partition.replica.PartitionCommand;
-import io.millrace.partition.replica.ReplicaId;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.raft.routing.ReplicaId;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -33,9 +33,9 @@ class LeaderDirectoryTest {
     private final ActorRef<LeaderDirectory.Command> directory =
             KIT.spawn(LeaderDirectory.create(SELF, () -> "c", view));
     private final TestProbe<LeaderChanged> changes = KIT.createTestProbe();
-    private final ActorRef<PartitionCommand> here =
+    private final ActorRef<PartitionCommand> localRef =
             KIT.<PartitionCommand>createTestProbe().ref();
-    private final ActorRef<PartitionCommand> there =
+    private final ActorRef<PartitionCommand> remoteRef =
             KIT.<PartitionCommand>createTestProbe().ref();
 
     /** The directory of another broker. */
@@ -57,23 +57,23 @@ class LeaderDirectoryTest {
 
     @Test
     void readyLocalLeaderIsFound() {
-        observe(3, OptionalInt.of(SELF), here);
+        observe(3, OptionalInt.of(SELF), localRef);
 
-        assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(SELF), here, true));
+        assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(SELF), localRef, true));
     }
 
     @Test
     void remoteLeaderIsFoundByItsClaim() {
-        claim(3, there);
+        claim(3, remoteRef);
 
-        assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(OTHER), there, true));
+        assertThat(leader()).isEqualTo(new Leader(3, OptionalInt.of(OTHER), remoteRef, true));
     }
 
     @Test
     void highestTermWinsInAnyOrder() {
-        claim(5, there);
-        observe(4, OptionalInt.of(SELF), here);
-        claim(3, there);
+        claim(5, remoteRef);
+        observe(4, OptionalInt.of(SELF), localRef);
+        claim(3, remoteRef);
         sync();
 
         assertThat(view.leaderOf(PARTITION).orElseThrow().term()).isEqualTo(5);
@@ -83,26 +83,26 @@ class LeaderDirectoryTest {
 
     @Test
     void followerObservationOfSameTermKeepsLeaderRef() {
-        claim(3, there);
+        claim(3, remoteRef);
         observe(3, OptionalInt.of(OTHER), null);
         sync();
 
-        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(there);
+        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(remoteRef);
     }
 
     @Test
     void followerThatBrieflyLosesLeaderKeepsLeaderRef() {
-        claim(3, there);
+        claim(3, remoteRef);
         observe(3, OptionalInt.empty(), null); // it started a pre-vote and lost
         observe(3, OptionalInt.of(OTHER), null);
         sync();
 
-        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(there);
+        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(remoteRef);
     }
 
     @Test
     void laterTermWithoutLeaderMakesRequestsWait() {
-        claim(3, there);
+        claim(3, remoteRef);
         observe(4, OptionalInt.empty(), null);
         sync();
 
@@ -112,8 +112,8 @@ class LeaderDirectoryTest {
     @Test
     void leaderThatStepsDownIsWithdrawnEverywhere() {
         register(peer);
-        observe(3, OptionalInt.of(SELF), here);
-        assertThat(nextClaim(peer).ref()).isEqualTo(here);
+        observe(3, OptionalInt.of(SELF), localRef);
+        assertThat(nextClaim(peer).ref()).isEqualTo(localRef);
 
         observe(3, OptionalInt.empty(), null);
 
@@ -124,17 +124,17 @@ class LeaderDirectoryTest {
 
     @Test
     void newDirectoryGetsAllLocalClaims() {
-        observe(3, OptionalInt.of(SELF), here);
+        observe(3, OptionalInt.of(SELF), localRef);
         TestProbe<LeaderDirectory.Command> late = KIT.createTestProbe();
 
         register(late);
 
-        assertThat(nextClaim(late)).isEqualTo(new LeaderDirectory.Claim(7, 0, 3, SELF, here));
+        assertThat(nextClaim(late)).isEqualTo(new LeaderDirectory.Claim(7, 0, 3, SELF, localRef));
     }
 
     @Test
     void leadersOnUnreachableBrokerAreNotUsedUntilItReturns() {
-        claim(3, there);
+        claim(3, remoteRef);
 
         directory.tell(new LeaderDirectory.Reachability(OTHER, false));
         sync();
@@ -142,14 +142,14 @@ class LeaderDirectoryTest {
 
         directory.tell(new LeaderDirectory.Reachability(OTHER, true));
         sync();
-        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(there);
+        assertThat(view.leaderOf(PARTITION).orElseThrow().readyRef()).isEqualTo(remoteRef);
     }
 
     @Test
     void leadersOnRemovedBrokerAreDropped() {
-        claim(3, there);
+        claim(3, remoteRef);
 
-        directory.tell(new LeaderDirectory.Gone(OTHER));
+        directory.tell(new LeaderDirectory.BrokerRemoved(OTHER));
         directory.tell(new LeaderDirectory.Reachability(OTHER, true));
         sync();
 
@@ -158,9 +158,9 @@ class LeaderDirectoryTest {
 
     @Test
     void deletedTopicIsRemoved() {
-        claim(3, there);
+        claim(3, remoteRef);
 
-        directory.tell(new LeaderDirectory.Forget(Set.of(7L)));
+        directory.tell(new LeaderDirectory.RemoveTopics(Set.of(7L)));
         sync();
 
         assertThat(view.leaderOf(PARTITION)).isEmpty();
@@ -168,7 +168,7 @@ class LeaderDirectoryTest {
 
     @Test
     void claimsAreSerializable() {
-        LeaderDirectory.Claim leads = new LeaderDirectory.Claim(7, 0, 3, OTHER, there);
+        LeaderDirectory.Claim leads = new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef);
         LeaderDirectory.Claim gaveUp = new LeaderDirectory.Claim(7, 1, 3, OTHER, null);
 
         var unused = KIT.serializationTestKit()
@@ -179,36 +179,36 @@ class LeaderDirectoryTest {
     @Test
     void unacknowledgedClaimsAreResent() {
         register(peer);
-        observe(3, OptionalInt.of(SELF), here);
+        observe(3, OptionalInt.of(SELF), localRef);
         LeaderDirectory.Claims lost = peer.expectMessageClass(LeaderDirectory.Claims.class);
 
         ManualTime.get(KIT.system()).timePasses(Duration.ofSeconds(1));
         assertThat(peer.expectMessageClass(LeaderDirectory.Claims.class)).isEqualTo(lost);
-        heard(lost);
+        acknowledge(lost);
 
         ManualTime.get(KIT.system()).timePasses(Duration.ofSeconds(10));
-        observe(4, OptionalInt.of(SELF), here);
+        observe(4, OptionalInt.of(SELF), localRef);
         assertThat(nextClaim(peer).term()).as("no resend after the acknowledgement").isEqualTo(4);
     }
 
     @Test
     void claimsAreCoalescedWhileBatchIsInFlight() {
         register(peer);
-        observe(3, OptionalInt.of(SELF), here);
+        observe(3, OptionalInt.of(SELF), localRef);
         LeaderDirectory.Claims first = peer.expectMessageClass(LeaderDirectory.Claims.class);
-        observe(4, OptionalInt.of(SELF), here);
-        observe(5, OptionalInt.of(SELF), here);
+        observe(4, OptionalInt.of(SELF), localRef);
+        observe(5, OptionalInt.of(SELF), localRef);
 
-        heard(first);
+        acknowledge(first);
 
         assertThat(peer.expectMessageClass(LeaderDirectory.Claims.class).claims())
-                .containsExactly(new LeaderDirectory.Claim(7, 0, 5, SELF, here));
+                .containsExactly(new LeaderDirectory.Claim(7, 0, 5, SELF, localRef));
     }
 
     @Test
     void receivedClaimsAreAcknowledged() {
         directory.tell(new LeaderDirectory.Claims(
-                "c", 12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, there)), peer.ref()));
+                "c", 12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef)), peer.ref()));
 
         peer.expectMessage(new LeaderDirectory.Heard(12, directory));
     }
@@ -216,7 +216,7 @@ class LeaderDirectoryTest {
     @Test
     void claimsOfAnotherClusterAreDropped() {
         directory.tell(new LeaderDirectory.Claims(
-                "other", 1, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, there)), peer.ref()));
+                "other", 1, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef)), peer.ref()));
         sync();
 
         assertThat(view.leaderOf(PARTITION)).isEmpty();
@@ -226,7 +226,7 @@ class LeaderDirectoryTest {
         KIT.system().receptionist().tell(Receptionist.register(LeaderDirectory.KEY, other.ref()));
     }
 
-    private void heard(LeaderDirectory.Claims claims) {
+    private void acknowledge(LeaderDirectory.Claims claims) {
         directory.tell(new LeaderDirectory.Heard(claims.number(), peer.ref()));
     }
 
@@ -251,7 +251,7 @@ class LeaderDirectoryTest {
         directory.tell(new LeaderDirectory.Subscribe(probe.ref()));
         PartitionKey marker = new PartitionKey(99, 0);
         directory.tell(new LeaderDirectory.Claims(
-                "c", 1, List.of(new LeaderDirectory.Claim(99, 0, System.nanoTime(), OTHER, there)), peer.ref()));
+                "c", 1, List.of(new LeaderDirectory.Claim(99, 0, System.nanoTime(), OTHER, remoteRef)), peer.ref()));
         probe.expectMessage(new LeaderChanged(marker));
     }
 

@@ -9,12 +9,12 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.partition.replica.PartitionCommand.GetStatus;
-import io.millrace.partition.replica.PartitionReply;
-import io.millrace.partition.replica.PartitionStatus;
-import io.millrace.partition.replica.PeerRouter;
-import io.millrace.partition.replica.ReplicaId;
-import io.millrace.partition.replica.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -32,22 +32,22 @@ class ReplicaInspectorTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             ManualTime.config().withFallback(ConfigFactory.parseString("akka.actor.provider = local")));
     private static final ManualTime TIME = ManualTime.get(KIT.system());
-    private static final Duration PATIENCE = Duration.ofSeconds(3);
+    private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
-    private record Question(ReplicaId replica, GetStatus asked) {
-        void answer() {
-            asked.replyTo()
+    private record Query(ReplicaId replica, GetStatus request) {
+        void respond() {
+            request.replyTo()
                     .tell(new PartitionReply.Status(
-                            asked.requestId(), PartitionStatus.notRunning(replica, "RUNNING", null, 1)));
+                            request.requestId(), PartitionStatus.notRunning(replica, "RUNNING", null, 1)));
         }
     }
 
-    private final TestProbe<Question> questions = KIT.createTestProbe();
+    private final TestProbe<Query> queries = KIT.createTestProbe();
     private final ActorRef<ReplicaInspector.Command> inspector = KIT.spawn(ReplicaInspector.create(new PeerRouter() {
         @Override
-        public boolean tell(ReplicaId to, ReplicaMessage message) {
+        public boolean send(ReplicaId to, ReplicaMessage message) {
             if (isReachable(to.brokerId())) {
-                questions.ref().tell(new Question(to, (GetStatus) message));
+                queries.ref().tell(new Query(to, (GetStatus) message));
             }
             return isReachable(to.brokerId());
         }
@@ -70,28 +70,28 @@ class ReplicaInspectorTest {
     }
 
     private CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> inspect(List<ReplicaId> replicas) {
-        CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> answer = new CompletableFuture<>();
-        inspector.tell(new ReplicaInspector.Inspect(replicas, PATIENCE, answer));
-        return answer;
+        CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> result = new CompletableFuture<>();
+        inspector.tell(new ReplicaInspector.Inspect(replicas, TIMEOUT, result));
+        return result;
     }
 
     @Test
     void queriesInFlightAreLimitedPerBroker() {
         List<ReplicaId> replicas = Stream.concat(partitionsOn(1, 3_000).stream(), partitionsOn(2, 3_000).stream())
                 .toList();
-        CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> answer = inspect(replicas);
+        CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> result = inspect(replicas);
 
-        Map<Integer, Integer> askedAtOnce = new HashMap<>();
-        List<Question> first = questions.receiveSeveralMessages(2 * ReplicaInspector.OPEN_MAX);
-        first.forEach(question -> askedAtOnce.merge(question.replica().brokerId(), 1, Integer::sum));
-        assertThat(askedAtOnce).isEqualTo(Map.of(1, ReplicaInspector.OPEN_MAX, 2, ReplicaInspector.OPEN_MAX));
-        questions.expectNoMessage();
-        first.forEach(Question::answer);
-        for (int answered = first.size(); answered < replicas.size(); answered++) {
-            questions.receiveMessage().answer();
+        Map<Integer, Integer> inFlightByBroker = new HashMap<>();
+        List<Query> first = queries.receiveSeveralMessages(2 * ReplicaInspector.IN_FLIGHT_MAX);
+        first.forEach(query -> inFlightByBroker.merge(query.replica().brokerId(), 1, Integer::sum));
+        assertThat(inFlightByBroker).isEqualTo(Map.of(1, ReplicaInspector.IN_FLIGHT_MAX, 2, ReplicaInspector.IN_FLIGHT_MAX));
+        queries.expectNoMessage();
+        first.forEach(Query::respond);
+        for (int responded = first.size(); responded < replicas.size(); responded++) {
+            queries.receiveMessage().respond();
         }
 
-        assertThat(answer.join())
+        assertThat(result.join())
                 .isEqualTo(replicas.stream()
                         .collect(toMap(
                                 identity(), id -> Optional.of(PartitionStatus.notRunning(id, "RUNNING", null, 1)))));
@@ -99,21 +99,21 @@ class ReplicaInspectorTest {
 
     @Test
     void unresponsiveBrokerDoesNotBlockOthersAndTimeoutReturnsPartialResult() {
-        int many = 2 * ReplicaInspector.OPEN_MAX;
+        int many = 2 * ReplicaInspector.IN_FLIGHT_MAX;
         List<ReplicaId> replicas = new ArrayList<>(partitionsOn(1, many));
         replicas.addAll(partitionsOn(2, many));
         replicas.addAll(partitionsOn(3, many));
-        CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> answer = inspect(replicas);
-        for (int asked = 0; asked < many + ReplicaInspector.OPEN_MAX; asked++) {
-            Question question = questions.receiveMessage();
-            if (question.replica().brokerId() == 1) {
-                question.answer();
+        CompletableFuture<Map<ReplicaId, Optional<PartitionStatus>>> result = inspect(replicas);
+        for (int request = 0; request < many + ReplicaInspector.IN_FLIGHT_MAX; request++) {
+            Query query = queries.receiveMessage();
+            if (query.replica().brokerId() == 1) {
+                query.respond();
             }
         }
 
-        TIME.timePasses(PATIENCE);
+        TIME.timePasses(TIMEOUT);
 
-        assertThat(answer.join()).hasSize(3 * many).allSatisfy((replica, status) -> assertThat(status.isPresent())
+        assertThat(result.join()).hasSize(3 * many).allSatisfy((replica, status) -> assertThat(status.isPresent())
                 .isEqualTo(replica.brokerId() == 1));
     }
 

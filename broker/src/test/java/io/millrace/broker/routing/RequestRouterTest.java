@@ -7,13 +7,13 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.broker.Failure;
-import io.millrace.broker.FailureException;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.replica.LogSlice;
-import io.millrace.partition.replica.PartitionCommand;
-import io.millrace.partition.replica.PartitionReply;
-import io.millrace.partition.replica.ReadMode;
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.ApiException;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -33,7 +33,7 @@ class RequestRouterTest {
             .withFallback(ConfigFactory.load()));
     private static final ManualTime TIME = ManualTime.get(KIT.system());
     private static final PartitionTarget TARGET = new PartitionTarget("orders", 7, 0);
-    private static final Request OFFSETS = new Request.Offsets(OptionalLong.empty(), ReadMode.LEADER);
+    private static final PartitionRequest OFFSETS = new PartitionRequest.Offsets(OptionalLong.empty(), ReadMode.LEADER);
     private static final ReadMode ANY_REPLICA = new ReadMode(true, false);
     private static final long TIMEOUT = 1_000;
     private static final int PENDING_BYTES_MAX = 100;
@@ -44,12 +44,12 @@ class RequestRouterTest {
     private final TestProbe<LeaderDirectory.Command> directory = KIT.createTestProbe();
     private final TestProbe<PartitionCommand> first = KIT.createTestProbe();
     private final TestProbe<PartitionCommand> second = KIT.createTestProbe();
-    private final TestProbe<PartitionCommand> here = KIT.createTestProbe();
-    private volatile boolean hasReplicaHere;
+    private final TestProbe<PartitionCommand> localReplica = KIT.createTestProbe();
+    private volatile boolean hasLocalReplica;
     private final ActorRef<RequestRouter.Command> router = KIT.spawn(RequestRouter.create(
-            view, directory.ref(), this::tellHere, broker -> Optional.of("host-" + broker + ":9092"), clock::get));
+            view, directory.ref(), this::sendToLocalReplica, broker -> Optional.of("host-" + broker + ":9092"), clock::get));
     private final PartitionGateway gateway = new PartitionGateway(
-            List.of(router), clock::get, () -> PENDING_BYTES_MAX, () -> PENDING_REQUESTS_MAX, Traffic.NONE);
+            List.of(router), clock::get, () -> PENDING_BYTES_MAX, () -> PENDING_REQUESTS_MAX, RequestListener.NONE);
     private final ActorRef<LeaderChanged> changes =
             directory.expectMessageClass(LeaderDirectory.Subscribe.class).subscriber();
 
@@ -67,12 +67,12 @@ class RequestRouterTest {
     void requestGoesToLeaderAndResponseIsReturned() throws Exception {
         lead(1, 1, first);
 
-        Call call = produce(10);
+        PartitionCall call = produce(10);
         PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
         assertThat(sent.recordCount()).isEqualTo(1);
         sent.replyTo().tell(new PartitionReply.Produced(sent.requestId(), 42, 1, false));
 
-        assertThat(answer(call)).isEqualTo(new PartitionReply.Produced(sent.requestId(), 42, 1, false));
+        assertThat(awaitResponse(call)).isEqualTo(new PartitionReply.Produced(sent.requestId(), 42, 1, false));
         assertThat(gateway.pendingBytes()).isZero();
         assertThat(gateway.pendingRequests()).isZero();
     }
@@ -97,7 +97,7 @@ class RequestRouterTest {
             sent.replyTo().tell(new PartitionReply.NotLeader(sent.requestId(), OptionalInt.empty()));
         }
         first.expectNoMessage(Duration.ZERO);
-        pass(RequestRouter.RETRY_AFTER.toMillis());
+        advance(RequestRouter.RETRY_DELAY.toMillis());
 
         produce(3);
 
@@ -137,84 +137,84 @@ class RequestRouterTest {
     @Test
     void produceFailsWithUnknownOutcomeWhenLeaderIsReplaced() {
         lead(1, 1, first);
-        Call call = produce(1);
+        PartitionCall call = produce(1);
         first.expectMessageClass(PartitionCommand.Produce.class);
 
         lead(2, 2, second);
 
-        assertThat(failure(call)).isInstanceOf(Failure.OutcomeUnknown.class);
+        assertThat(awaitError(call)).isInstanceOf(ApiError.OutcomeUnknown.class);
         second.expectNoMessage(Duration.ZERO);
     }
 
     @Test
     void produceFailsWithUnknownOutcomeWhenLeaderIsUnreachable() {
         lead(1, 1, first);
-        Call call = produce(1);
+        PartitionCall call = produce(1);
         first.expectMessageClass(PartitionCommand.Produce.class);
 
         view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(1), first.ref(), false));
         changes.tell(new LeaderChanged(TARGET.key()));
 
-        assertThat(failure(call)).isInstanceOf(Failure.OutcomeUnknown.class);
+        assertThat(awaitError(call)).isInstanceOf(ApiError.OutcomeUnknown.class);
     }
 
     @Test
     void readIsRetriedAtNewLeader() throws Exception {
         lead(1, 1, first);
-        Call call = gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
+        PartitionCall call = gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         assertThat(first.expectMessageClass(PartitionCommand.Fetch.class).maxWaitMillis())
                 .isEqualTo(600);
-        pass(200);
+        advance(200);
 
         lead(2, 2, second);
 
-        PartitionCommand.Fetch again = second.expectMessageClass(PartitionCommand.Fetch.class);
-        assertThat(again.maxWaitMillis()).as("the remaining wait").isEqualTo(400);
-        again.replyTo().tell(new PartitionReply.Fetched(again.requestId(), LogSlice.EMPTY, 0, 5));
-        assertThat(answer(call)).isInstanceOf(PartitionReply.Fetched.class);
+        PartitionCommand.Fetch retried = second.expectMessageClass(PartitionCommand.Fetch.class);
+        assertThat(retried.maxWaitMillis()).as("the remaining wait").isEqualTo(400);
+        retried.replyTo().tell(new PartitionReply.Fetched(retried.requestId(), LogSlice.EMPTY, 0, 5));
+        assertThat(awaitResponse(call)).isInstanceOf(PartitionReply.Fetched.class);
     }
 
     @Test
     void onlyRetriableRequestIsResentAfterUnknownOutcome() throws Exception {
         lead(1, 1, first);
-        Call again = gateway.send(TARGET, new Request.Coordinate(Payload.EMPTY, 600, true, true), TIMEOUT);
-        Call once = gateway.send(TARGET, new Request.Coordinate(Payload.EMPTY, 0, false, true), TIMEOUT);
+        PartitionCall retried = gateway.send(TARGET, new PartitionRequest.Coordinate(Payload.EMPTY, 600, true, true), TIMEOUT);
+        PartitionCall once = gateway.send(TARGET, new PartitionRequest.Coordinate(Payload.EMPTY, 0, false, true), TIMEOUT);
         var lost = first.expectMessageClass(PartitionCommand.Coordinate.class);
         lost.replyTo().tell(new PartitionReply.OutcomeUnknown(lost.requestId()));
         var lostToo = first.expectMessageClass(PartitionCommand.Coordinate.class);
         lostToo.replyTo().tell(new PartitionReply.OutcomeUnknown(lostToo.requestId()));
-        assertThat(failure(once)).isInstanceOf(Failure.OutcomeUnknown.class);
-        pass(200);
+        assertThat(awaitError(once)).isInstanceOf(ApiError.OutcomeUnknown.class);
+        advance(200);
 
         lead(2, 2, second);
 
         var repeated = second.expectMessageClass(PartitionCommand.Coordinate.class);
         assertThat(repeated.maxWaitMillis()).as("the remaining wait").isEqualTo(400);
         repeated.replyTo().tell(new PartitionReply.Coordinated(repeated.requestId(), Payload.EMPTY));
-        assertThat(answer(again)).isInstanceOf(PartitionReply.Coordinated.class);
+        assertThat(awaitResponse(retried)).isInstanceOf(PartitionReply.Coordinated.class);
     }
 
     @Test
     void timeoutWithoutReadyLeaderReturnsLeaderHint() {
         view.leaders().put(TARGET.key(), new Leader(1, OptionalInt.of(3), null, true));
-        Call call = produce(1);
+        PartitionCall call = produce(1);
 
-        pass(TIMEOUT);
+        advance(TIMEOUT);
 
-        assertThat(failure(call))
-                .isEqualTo(new Failure.NoLeader("orders", 0, OptionalInt.of(3), Optional.of("host-3:9092")));
+        assertThat(awaitError(call))
+                .isEqualTo(new ApiError.NoLeader("orders", 0, OptionalInt.of(3), Optional.of("host-3:9092")));
         assertThat(gateway.pendingBytes()).isZero();
     }
 
     @Test
     void timeoutAfterProduceWasSentMeansUnknownOutcome() {
         lead(1, 1, first);
-        Call call = produce(1);
+        PartitionCall call = produce(1);
         first.expectMessageClass(PartitionCommand.Produce.class);
 
-        pass(TIMEOUT);
+        advance(TIMEOUT);
 
-        assertThat(failure(call)).isInstanceOf(Failure.OutcomeUnknown.class);
+        assertThat(awaitError(call)).isInstanceOf(ApiError.OutcomeUnknown.class);
     }
 
     @Test
@@ -222,100 +222,100 @@ class RequestRouterTest {
         lead(1, 1, first);
         clock.set(TIMEOUT + 1);
 
-        Call call = produce(1);
+        PartitionCall call = produce(1);
 
-        assertThat(failure(call)).isEqualTo(new Failure.DeadlinePassed());
+        assertThat(awaitError(call)).isEqualTo(new ApiError.RequestTimedOut());
         first.expectNoMessage(Duration.ZERO);
     }
 
     @Test
     void everyDeadlineFiresWithSingleTimer() {
-        Call late = gateway.send(TARGET, OFFSETS, 300);
-        Call early = gateway.send(TARGET, OFFSETS, 100);
+        PartitionCall late = gateway.send(TARGET, OFFSETS, 300);
+        PartitionCall early = gateway.send(TARGET, OFFSETS, 100);
 
-        pass(100);
-        assertThat(failure(early)).isInstanceOf(Failure.NoLeader.class);
-        assertThat(late.answer().toCompletableFuture()).isNotDone();
-        pass(200);
-        assertThat(failure(late)).isInstanceOf(Failure.NoLeader.class);
+        advance(100);
+        assertThat(awaitError(early)).isInstanceOf(ApiError.NoLeader.class);
+        assertThat(late.response().toCompletableFuture()).isNotDone();
+        advance(200);
+        assertThat(awaitError(late)).isInstanceOf(ApiError.NoLeader.class);
     }
 
     @Test
     void replicaFailureIsRetriedAndReportedAtDeadline() {
         lead(1, 1, first);
-        Call call = produce(1);
+        PartitionCall call = produce(1);
         PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
         sent.replyTo().tell(new PartitionReply.ReplicaFailed(sent.requestId(), "the disk is full"));
         KIT.<Object>createTestProbe().expectNoMessage(Duration.ZERO);
         lead(2, OptionalInt.empty());
 
-        pass(TIMEOUT);
+        advance(TIMEOUT);
 
-        assertThat(failure(call)).isEqualTo(new Failure.ReplicaFailed("orders", 0, "the disk is full"));
+        assertThat(awaitError(call)).isEqualTo(new ApiError.ReplicaFailed("orders", 0, "the disk is full"));
     }
 
     @Test
     void leaderErrorsArePassedOn() {
         lead(1, 1, first);
-        Call overloaded = produce(1);
+        PartitionCall overloaded = produce(1);
         PartitionCommand.Produce p = first.expectMessageClass(PartitionCommand.Produce.class);
         p.replyTo().tell(new PartitionReply.Overloaded(p.requestId(), 99));
-        Call full = produce(1);
+        PartitionCall full = produce(1);
         PartitionCommand.Produce d = first.expectMessageClass(PartitionCommand.Produce.class);
         d.replyTo().tell(new PartitionReply.DiskFull(d.requestId()));
-        Call few = produce(1);
+        PartitionCall few = produce(1);
         PartitionCommand.Produce s = first.expectMessageClass(PartitionCommand.Produce.class);
         s.replyTo().tell(new PartitionReply.NotEnoughReplicas(s.requestId(), 1, 2));
-        Call unknown = produce(1);
+        PartitionCall unknown = produce(1);
         PartitionCommand.Produce u = first.expectMessageClass(PartitionCommand.Produce.class);
         u.replyTo().tell(new PartitionReply.OutcomeUnknown(u.requestId()));
-        Call range = gateway.send(TARGET, new Request.Fetch(50, 10, 1, 0, ReadMode.LEADER), TIMEOUT);
+        PartitionCall range = gateway.send(TARGET, new PartitionRequest.Fetch(50, 10, 1, 0, ReadMode.LEADER), TIMEOUT);
         PartitionCommand.Fetch f = first.expectMessageClass(PartitionCommand.Fetch.class);
         f.replyTo().tell(new PartitionReply.OffsetOutOfRange(f.requestId(), 1, 9));
 
-        assertThat(failure(overloaded)).isInstanceOfSatisfying(Failure.Overloaded.class, o -> assertThat(o.limitBytes())
+        assertThat(awaitError(overloaded)).isInstanceOfSatisfying(ApiError.Overloaded.class, o -> assertThat(o.limitBytes())
                 .isEqualTo(99));
-        assertThat(failure(full)).isEqualTo(new Failure.DiskFull("orders", 0));
-        assertThat(failure(few)).isEqualTo(new Failure.NotEnoughReplicas("orders", 0, 1, 2));
-        assertThat(failure(unknown)).isInstanceOf(Failure.OutcomeUnknown.class);
-        assertThat(failure(range)).isEqualTo(new Failure.OffsetOutOfRange("orders", 0, 50, 1, 9));
+        assertThat(awaitError(full)).isEqualTo(new ApiError.DiskFull("orders", 0));
+        assertThat(awaitError(few)).isEqualTo(new ApiError.NotEnoughReplicas("orders", 0, 1, 2));
+        assertThat(awaitError(unknown)).isInstanceOf(ApiError.OutcomeUnknown.class);
+        assertThat(awaitError(range)).isEqualTo(new ApiError.OffsetOutOfRange("orders", 0, 50, 1, 9));
     }
 
     @Test
     void pendingBytesAndRequestsAreLimited() {
-        Call large = produce(PENDING_BYTES_MAX);
-        Call tooMuch = produce(1);
-        assertThat(failure(tooMuch)).isInstanceOf(Failure.Overloaded.class);
+        PartitionCall large = produce(PENDING_BYTES_MAX);
+        PartitionCall tooMuch = produce(1);
+        assertThat(awaitError(tooMuch)).isInstanceOf(ApiError.Overloaded.class);
         large.cancel();
         awaitNothingPending();
         for (int i = 0; i < PENDING_REQUESTS_MAX; i++) {
             produce(1);
         }
 
-        assertThat(failure(produce(1))).isInstanceOf(Failure.Overloaded.class);
+        assertThat(awaitError(produce(1))).isInstanceOf(ApiError.Overloaded.class);
     }
 
     @Test
     void waitingFetchesDoNotBlockProduces() {
         for (int i = 0; i < PENDING_REQUESTS_MAX; i++) {
-            gateway.send(TARGET, new Request.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
+            gateway.send(TARGET, new PartitionRequest.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         }
-        Call tooMany = gateway.send(TARGET, new Request.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
-        assertThat(failure(tooMany)).isInstanceOf(Failure.Overloaded.class);
-        assertThat(produce(1).answer().toCompletableFuture()).isNotDone();
+        PartitionCall tooMany = gateway.send(TARGET, new PartitionRequest.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
+        assertThat(awaitError(tooMany)).isInstanceOf(ApiError.Overloaded.class);
+        assertThat(produce(1).response().toCompletableFuture()).isNotDone();
     }
 
     @Test
     void cancelledRequestIsReleased() {
-        Call call = produce(50);
+        PartitionCall call = produce(50);
         call.cancel();
         awaitNothingPending();
 
-        Call other = produce(2);
+        PartitionCall other = produce(2);
         lead(1, 1, first);
 
         assertThat(sizesSentTo(first, 1)).containsExactly(2);
-        assertThat(other.answer().toCompletableFuture()).isNotDone();
+        assertThat(other.response().toCompletableFuture()).isNotDone();
     }
 
     /**
@@ -325,7 +325,7 @@ class RequestRouterTest {
     @Test
     void cancelledWriteAtLeaderIsCountedUntilResponseAndNotRetried() {
         lead(1, 1, first);
-        Call call = produce(50);
+        PartitionCall call = produce(50);
         PartitionCommand.Produce sent = first.expectMessageClass(PartitionCommand.Produce.class);
         call.cancel();
         produce(2);
@@ -347,15 +347,15 @@ class RequestRouterTest {
     @Test
     void followerReadGoesToLocalReplica() throws Exception {
         lead(1, 1, first);
-        hasReplicaHere = true;
-        Call call = gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);
-        PartitionCommand.Fetch sent = here.expectMessageClass(PartitionCommand.Fetch.class);
+        hasLocalReplica = true;
+        PartitionCall call = gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);
+        PartitionCommand.Fetch sent = localReplica.expectMessageClass(PartitionCommand.Fetch.class);
         assertThat(sent.mode()).isEqualTo(ANY_REPLICA);
         lead(2, 2, second);
 
         sent.replyTo().tell(new PartitionReply.Fetched(sent.requestId(), LogSlice.EMPTY, 0, 5));
 
-        assertThat(answer(call)).isInstanceOf(PartitionReply.Fetched.class);
+        assertThat(awaitResponse(call)).isInstanceOf(PartitionReply.Fetched.class);
         first.expectNoMessage(Duration.ZERO);
         second.expectNoMessage(Duration.ZERO);
     }
@@ -363,58 +363,58 @@ class RequestRouterTest {
     @Test
     void followerReadFallsBackToLeader() throws Exception {
         lead(1, 1, first);
-        hasReplicaHere = true;
+        hasLocalReplica = true;
         for (boolean failed : new boolean[] {false, true}) {
-            Call call = gateway.send(TARGET, new Request.Offsets(OptionalLong.empty(), ANY_REPLICA), TIMEOUT);
-            PartitionCommand.GetOffsets sent = here.expectMessageClass(PartitionCommand.GetOffsets.class);
+            PartitionCall call = gateway.send(TARGET, new PartitionRequest.Offsets(OptionalLong.empty(), ANY_REPLICA), TIMEOUT);
+            PartitionCommand.GetOffsets sent = localReplica.expectMessageClass(PartitionCommand.GetOffsets.class);
             sent.replyTo()
                     .tell(
                             failed
                                     ? new PartitionReply.ReplicaFailed(sent.requestId(), "no disk")
                                     : new PartitionReply.NotLeader(sent.requestId(), OptionalInt.of(1)));
-            PartitionCommand.GetOffsets again = first.expectMessageClass(PartitionCommand.GetOffsets.class);
-            again.replyTo().tell(new PartitionReply.Offsets(again.requestId(), 0, 5, Optional.empty()));
-            assertThat(answer(call)).isInstanceOf(PartitionReply.Offsets.class);
+            PartitionCommand.GetOffsets retried = first.expectMessageClass(PartitionCommand.GetOffsets.class);
+            retried.replyTo().tell(new PartitionReply.Offsets(retried.requestId(), 0, 5, Optional.empty()));
+            assertThat(awaitResponse(call)).isInstanceOf(PartitionReply.Offsets.class);
         }
-        here.expectNoMessage(Duration.ZERO);
+        localReplica.expectNoMessage(Duration.ZERO);
     }
 
     @Test
     void readGoesToLeaderWithoutLocalReplicaOrFollowerOptIn() {
         lead(1, 1, first);
-        gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);
+        gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);
         first.expectMessageClass(PartitionCommand.Fetch.class);
-        hasReplicaHere = true;
-        gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
+        hasLocalReplica = true;
+        gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         first.expectMessageClass(PartitionCommand.Fetch.class);
-        here.expectNoMessage(Duration.ZERO);
+        localReplica.expectNoMessage(Duration.ZERO);
     }
 
     @Test
     void cancelledFetchIsAbandonedAtItsReplica() {
         lead(1, 1, first);
-        Call atLeader = gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
+        PartitionCall atLeader = gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         PartitionCommand.Fetch sent = first.expectMessageClass(PartitionCommand.Fetch.class);
-        hasReplicaHere = true;
-        Call atReplica = gateway.send(TARGET, new Request.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);
-        PartitionCommand.Fetch sentHere = here.expectMessageClass(PartitionCommand.Fetch.class);
+        hasLocalReplica = true;
+        PartitionCall atReplica = gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);
+        PartitionCommand.Fetch sentLocally = localReplica.expectMessageClass(PartitionCommand.Fetch.class);
 
         atLeader.cancel();
         atReplica.cancel();
 
-        first.expectMessage(new PartitionCommand.AbandonFetch(sent.requestId(), sent.replyTo()));
-        here.expectMessage(new PartitionCommand.AbandonFetch(sentHere.requestId(), sentHere.replyTo()));
+        first.expectMessage(new PartitionCommand.CancelFetch(sent.requestId(), sent.replyTo()));
+        localReplica.expectMessage(new PartitionCommand.CancelFetch(sentLocally.requestId(), sentLocally.replyTo()));
     }
 
-    private boolean tellHere(PartitionTarget partition, PartitionCommand command) {
-        if (hasReplicaHere) {
-            here.ref().tell(command);
+    private boolean sendToLocalReplica(PartitionTarget partition, PartitionCommand command) {
+        if (hasLocalReplica) {
+            localReplica.ref().tell(command);
         }
-        return hasReplicaHere;
+        return hasLocalReplica;
     }
 
-    private Call produce(int size) {
-        return gateway.send(TARGET, new Request.Produce(Payload.wrap(new byte[size]), 1), TIMEOUT);
+    private PartitionCall produce(int size) {
+        return gateway.send(TARGET, new PartitionRequest.Produce(Payload.wrap(new byte[size]), 1), TIMEOUT);
     }
 
     private void lead(long term, int broker, TestProbe<PartitionCommand> leader) {
@@ -427,7 +427,7 @@ class RequestRouterTest {
         changes.tell(new LeaderChanged(TARGET.key()));
     }
 
-    private void pass(long millis) {
+    private void advance(long millis) {
         settle();
         clock.addAndGet(millis);
         TIME.timePasses(Duration.ofMillis(millis));
@@ -437,8 +437,8 @@ class RequestRouterTest {
      * Waits until the router has processed all earlier messages. It relies on an expired request failing immediately.
      */
     private void settle() {
-        Call marker = gateway.send(new PartitionTarget("marker", 99, 0), OFFSETS, Long.MIN_VALUE);
-        failure(marker);
+        PartitionCall marker = gateway.send(new PartitionTarget("marker", 99, 0), OFFSETS, Long.MIN_VALUE);
+        awaitError(marker);
     }
 
     private static List<Integer> sizesSentTo(TestProbe<PartitionCommand> leader, int count) {
@@ -447,15 +447,15 @@ class RequestRouterTest {
                 .toList();
     }
 
-    private static PartitionReply answer(Call call) throws Exception {
-        return call.answer().toCompletableFuture().get(5, TimeUnit.SECONDS);
+    private static PartitionReply awaitResponse(PartitionCall call) throws Exception {
+        return call.response().toCompletableFuture().get(5, TimeUnit.SECONDS);
     }
 
-    private static Failure failure(Call call) {
+    private static ApiError awaitError(PartitionCall call) {
         try {
-            throw new AssertionError("succeeded with " + answer(call));
+            throw new AssertionError("succeeded with " + awaitResponse(call));
         } catch (ExecutionException e) {
-            return ((FailureException) Objects.requireNonNull(e.getCause())).failure();
+            return ((ApiException) Objects.requireNonNull(e.getCause())).error();
         } catch (Exception e) {
             throw new AssertionError(e);
         }

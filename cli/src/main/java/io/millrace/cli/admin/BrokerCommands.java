@@ -31,7 +31,7 @@ import picocli.CommandLine.Spec;
         synopsisSubcommandLabel = "COMMAND",
         description = "Start, list, configure, drain and decommission brokers.")
 public final class BrokerCommands implements Callable<Integer> {
-    private static final String MOVES_GO_ON = "interrupted; the reassignments continue in the background";
+    private static final String INTERRUPTED_MESSAGE = "interrupted; the reassignments continue in the background";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -68,7 +68,7 @@ public final class BrokerCommands implements Callable<Integer> {
         @Override
         protected void run(MillraceClient client) {
             List<BrokerListing> brokers = client.admin().listBrokers();
-            console.print(json ? Json.line(out -> write(out, brokers)) : table(brokers) + waiting(brokers));
+            console.print(json ? Json.line(out -> write(out, brokers)) : table(brokers) + blockedDrains(brokers));
         }
 
         static String table(List<BrokerListing> brokers) {
@@ -76,13 +76,13 @@ public final class BrokerCommands implements Callable<Integer> {
             for (BrokerListing broker : brokers) {
                 table.row(
                         broker.id(),
-                        broker.client(),
-                        (broker.alive() ? "up" : "down") + drained(broker),
+                        broker.address(),
+                        (broker.alive() ? "up" : "down") + drainSuffix(broker),
                         broker.rack().orElse("-"),
                         broker.replicas(),
                         broker.leaders(),
-                        broker.moving(),
-                        broker.votesOnMetadata() ? "votes" : "-");
+                        broker.reassigning(),
+                        broker.metadataVoter() ? "votes" : "-");
             }
             return table.toString();
         }
@@ -93,14 +93,14 @@ public final class BrokerCommands implements Callable<Integer> {
             for (BrokerListing broker : brokers) {
                 out.writeStartObject();
                 out.writeNumberField("id", broker.id());
-                out.writeStringField("client", broker.client().toString());
+                out.writeStringField("client", broker.address().toString());
                 out.writeBooleanField("alive", broker.alive());
                 out.writeBooleanField("draining", broker.draining());
                 out.writeStringField("rack", broker.rack().orElse(""));
                 out.writeNumberField("replicas", broker.replicas());
                 out.writeNumberField("leaders", broker.leaders());
-                out.writeNumberField("reassigning", broker.moving());
-                out.writeBooleanField("metadataVoter", broker.votesOnMetadata());
+                out.writeNumberField("reassigning", broker.reassigning());
+                out.writeBooleanField("metadataVoter", broker.metadataVoter());
                 out.writeStringField("blockedReason", broker.blockedReason());
                 out.writeEndObject();
             }
@@ -110,7 +110,7 @@ public final class BrokerCommands implements Callable<Integer> {
     }
 
     /** Returns the drain progress as a suffix for the broker's state, or an empty string if it is not draining. */
-    static String drained(BrokerListing broker) {
+    static String drainSuffix(BrokerListing broker) {
         if (!broker.draining()) {
             return "";
         }
@@ -118,7 +118,7 @@ public final class BrokerCommands implements Callable<Integer> {
     }
 
     /** Returns one line for each broker whose drain is blocked. */
-    static String waiting(List<BrokerListing> brokers) {
+    static String blockedDrains(List<BrokerListing> brokers) {
         return brokers.stream()
                 .filter(broker -> !broker.blockedReason().isEmpty())
                 .map(broker -> "the drain of broker " + broker.id() + " is blocked: " + broker.blockedReason() + "\n")
@@ -139,17 +139,17 @@ public final class BrokerCommands implements Callable<Integer> {
      *     yet
      * @throws CliException if the drain was cancelled since the previous check
      */
-    static boolean isDraining(BrokerListing broker, boolean before) {
-        if (before && !broker.draining()) {
+    static boolean isDraining(BrokerListing broker, boolean wasDraining) {
+        if (wasDraining && !broker.draining()) {
             throw new CliException("the drain of broker " + broker.id() + " was cancelled with 'millrace broker undrain'; it still hosts " + Text.count(broker.replicas(), "replica", "replicas"));
         }
         return broker.draining();
     }
 
     /** Returns a warning if stopping the drained broker would leave the metadata quorum without a majority. */
-    static Optional<String> whyNeeded(List<BrokerListing> brokers, int broker) {
+    static Optional<String> quorumWarning(List<BrokerListing> brokers, int broker) {
         List<BrokerListing> voters =
-                brokers.stream().filter(BrokerListing::votesOnMetadata).toList();
+                brokers.stream().filter(BrokerListing::metadataVoter).toList();
         long left = voters.stream()
                 .filter(voter -> voter.alive() && voter.id() != broker)
                 .count();
@@ -160,9 +160,9 @@ public final class BrokerCommands implements Callable<Integer> {
 
     /** Waits until the broker hosts no replicas. Reports progress and anything that blocks the drain. */
     private static void awaitEmpty(Console console, MillraceClient client, int broker) {
-        int told = -1;
+        int lastReported = -1;
         boolean wasDraining = false;
-        WaitingNotice notice = new WaitingNotice();
+        BlockedReasonFilter notice = new BlockedReasonFilter();
         while (true) {
             Optional<BrokerListing> found = find(client, broker);
             int left = found.map(BrokerListing::replicas).orElse(0);
@@ -170,13 +170,13 @@ public final class BrokerCommands implements Callable<Integer> {
             if (left == 0) {
                 return;
             }
-            if (left != told) {
+            if (left != lastReported) {
                 console.report("broker " + broker + ": " + Text.count(left, "replica", "replicas") + " left\n");
-                told = left;
+                lastReported = left;
             }
-            notice.look(found.map(BrokerListing::blockedReason).orElse("")).ifPresent(blockedReason -> console.err()
+            notice.update(found.map(BrokerListing::blockedReason).orElse("")).ifPresent(blockedReason -> console.err()
                     .println("millrace: " + blockedReason + "; run 'millrace cluster status' for details, or 'millrace broker undrain' to cancel the drain"));
-            ClientCommand.pause(MOVES_GO_ON);
+            ClientCommand.pause(INTERRUPTED_MESSAGE);
         }
     }
 
@@ -201,10 +201,10 @@ public final class BrokerCommands implements Callable<Integer> {
 
         @Override
         protected void run(MillraceClient client) {
-            MovePrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
+            ReassignmentPrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
             if (!dryRun && !noWait) {
                 awaitEmpty(console, client, broker);
-                console.print("broker " + broker + " has no replicas left: " + whyNeeded(client.admin().listBrokers(), broker).orElse("it is safe to stop") + "\n");
+                console.print("broker " + broker + " has no replicas left: " + quorumWarning(client.admin().listBrokers(), broker).orElse("it is safe to stop") + "\n");
             }
         }
     }
@@ -248,7 +248,7 @@ public final class BrokerCommands implements Callable<Integer> {
         @Override
         protected void run(MillraceClient client) {
             requireReplacement(client);
-            MovePrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
+            ReassignmentPrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
             if (dryRun) {
                 return;
             }
@@ -258,20 +258,20 @@ public final class BrokerCommands implements Callable<Integer> {
             }
             while (isVoter(client)) {
                 requireReplacement(client);
-                ClientCommand.pause(MOVES_GO_ON);
+                ClientCommand.pause(INTERRUPTED_MESSAGE);
             }
             if (find(client, broker).filter(BrokerListing::alive).isPresent()) {
                 console.report("broker " + broker + " has no replicas left: stop it now to finish decommissioning\n");
             }
             while (find(client, broker).filter(BrokerListing::alive).isPresent()) {
-                ClientCommand.pause(MOVES_GO_ON);
+                ClientCommand.pause(INTERRUPTED_MESSAGE);
             }
             client.admin().unregisterBroker(broker);
             console.print("broker " + broker + " is decommissioned\n");
         }
 
         private boolean isVoter(MillraceClient client) {
-            return find(client, broker).filter(BrokerListing::votesOnMetadata).isPresent();
+            return find(client, broker).filter(BrokerListing::metadataVoter).isPresent();
         }
 
         /** Fails if the broker is a voter that no other broker can replace. */

@@ -9,8 +9,8 @@ import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.ClusterDescription;
 import io.millrace.client.admin.ClusterDescription.BrokerDescription;
-import io.millrace.client.admin.LeaderPlan;
-import io.millrace.client.admin.ReplicaPlan;
+import io.millrace.client.admin.LeaderRebalancePlan;
+import io.millrace.client.admin.ReplicaRebalancePlan;
 import java.io.IOException;
 import java.util.OptionalInt;
 import picocli.CommandLine;
@@ -47,9 +47,9 @@ public final class ClusterCommand extends ClientCommand {
     private static String table(ClusterDescription cluster) {
         Table table = new Table("BROKER", "CLIENT", "HTTP", "STATE");
         for (BrokerDescription broker : cluster.brokers()) {
-            boolean controls = cluster.controllerId().equals(OptionalInt.of(broker.id()));
-            String state = (broker.alive() ? "up" : "down") + (controls ? ", controller" : "");
-            table.row(broker.id(), broker.client(), broker.http(), state);
+            boolean isController = cluster.controllerId().equals(OptionalInt.of(broker.id()));
+            String state = (broker.alive() ? "up" : "down") + (isController ? ", controller" : "");
+            table.row(broker.id(), broker.address(), broker.httpAddress(), state);
         }
         return "cluster " + cluster.clusterId() + "\n" + table;
     }
@@ -68,22 +68,22 @@ public final class ClusterCommand extends ClientCommand {
 
         @Override
         protected void run(MillraceClient client) {
-            console.print(told(client.admin().rebalanceLeaders(dryRun), dryRun));
+            console.print(format(client.admin().rebalanceLeaders(dryRun), dryRun));
         }
 
-        static String told(LeaderPlan plan, boolean dryRun) {
-            Table moves = new Table("PARTITION", "FROM", "TO", "REASON");
-            plan.moves()
-                    .forEach(move ->
-                            moves.row(move.topic() + "-" + move.partition(), move.from(), move.to(), move.reason()));
+        static String format(LeaderRebalancePlan plan, boolean dryRun) {
+            Table transfers = new Table("PARTITION", "FROM", "TO", "REASON");
+            plan.transfers()
+                    .forEach(transfer ->
+                            transfers.row(transfer.topic() + "-" + transfer.partition(), transfer.from(), transfer.to(), transfer.reason()));
             Table brokers = new Table("BROKER", "CARRIES", "AFTERWARDS");
             plan.brokers()
-                    .forEach(share ->
-                            brokers.row(share.broker(), Text.percent(share.before()), Text.percent(share.after())));
-            return plan.moves().isEmpty()
+                    .forEach(load ->
+                            brokers.row(load.brokerId(), Text.percent(load.before()), Text.percent(load.after())));
+            return plan.transfers().isEmpty()
                     ? "leaders are already balanced\n" + brokers
                     : (dryRun ? "would move " : "moving ")
-                            + Text.count(plan.moves().size(), "leader", "leaders") + "\n" + moves + brokers;
+                            + Text.count(plan.transfers().size(), "leader", "leaders") + "\n" + transfers + brokers;
         }
     }
 
@@ -104,9 +104,9 @@ public final class ClusterCommand extends ClientCommand {
         }
 
         @Override
-        protected void check() {
+        protected void validate() {
             if (stop && dryRun) {
-                throw wrongUsage("--stop cannot be combined with --dry-run");
+                throw usageError("--stop cannot be combined with --dry-run");
             }
         }
 
@@ -116,14 +116,14 @@ public final class ClusterCommand extends ClientCommand {
                 client.admin().stopRebalancingReplicas();
                 console.print("stopped rebalancing replicas\n");
             } else {
-                console.print(told(client.admin().rebalanceReplicas(dryRun), dryRun));
+                console.print(format(client.admin().rebalanceReplicas(dryRun), dryRun));
             }
         }
 
-        static String told(ReplicaPlan plan, boolean dryRun) {
-            return plan.moves().isEmpty()
-                    ? "replicas are already balanced\n" + MovePrinter.shares(plan.brokers())
-                    : MovePrinter.plan(plan.moves(), plan.brokers(), dryRun);
+        static String format(ReplicaRebalancePlan plan, boolean dryRun) {
+            return plan.reassignments().isEmpty()
+                    ? "replicas are already balanced\n" + ReassignmentPrinter.loadTable(plan.brokers())
+                    : ReassignmentPrinter.plan(plan.reassignments(), plan.brokers(), dryRun);
         }
     }
 
@@ -139,8 +139,8 @@ public final class ClusterCommand extends ClientCommand {
         for (BrokerDescription broker : cluster.brokers()) {
             out.writeStartObject();
             out.writeNumberField("id", broker.id());
-            out.writeStringField("client", broker.client().toString());
-            out.writeStringField("http", broker.http());
+            out.writeStringField("client", broker.address().toString());
+            out.writeStringField("http", broker.httpAddress());
             out.writeBooleanField("alive", broker.alive());
             out.writeEndObject();
         }

@@ -9,7 +9,7 @@ import io.millrace.client.admin.BrokerHealth.Status;
 import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.ClusterDescription;
 import io.millrace.client.admin.ClusterDescription.BrokerDescription;
-import io.millrace.client.admin.ReplicaPlan;
+import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.protocol.ByteSize;
 import java.io.IOException;
@@ -51,11 +51,11 @@ final class ClusterStatus {
         this.at = at;
         List<Problem> all = new ArrayList<>();
         this.health.values().forEach(broker -> all.addAll(broker.problems()));
-        silent().ifPresent(all::add);
+        unresponsive().ifPresent(all::add);
         this.problems = merged(all);
     }
 
-    boolean isWell() {
+    boolean isHealthy() {
         return problems.isEmpty();
     }
 
@@ -69,7 +69,7 @@ final class ClusterStatus {
         all.forEach(problem ->
                 kinds.computeIfAbsent(problem.name(), name -> new ArrayList<>()).add(problem));
         return kinds.values().stream()
-                .map(ClusterStatus::together)
+                .map(ClusterStatus::mergeReports)
                 .sorted(Comparator.comparing(Problem::severity).reversed())
                 .toList();
     }
@@ -78,16 +78,16 @@ final class ClusterStatus {
      * Merges the reports of one kind of problem. Each broker lists only the first few affected resources. If the lists
      * overlap, the brokers count the same resources. Otherwise their counts are added.
      */
-    private static Problem together(List<Problem> seen) {
+    private static Problem mergeReports(List<Problem> reports) {
         Map<String, Affected> subjects = new LinkedHashMap<>();
-        seen.stream()
+        reports.stream()
                 .flatMap(problem -> problem.affected().stream())
-                .forEach(one ->
-                        subjects.merge(one.subject(), one, (a, b) -> a.since().isAfter(b.since()) ? b : a));
-        Problem first = seen.get(0);
-        int named = seen.stream().mapToInt(problem -> problem.affected().size()).sum();
-        IntStream counts = seen.stream().mapToInt(Problem::count);
-        int count = named == subjects.size() ? counts.sum() : counts.max().orElse(0);
+                .forEach(resource ->
+                        subjects.merge(resource.subject(), resource, (a, b) -> a.since().isAfter(b.since()) ? b : a));
+        Problem first = reports.get(0);
+        int listed = reports.stream().mapToInt(problem -> problem.affected().size()).sum();
+        IntStream counts = reports.stream().mapToInt(Problem::count);
+        int count = listed == subjects.size() ? counts.sum() : counts.max().orElse(0);
         return new Problem(
                 first.name(),
                 first.severity(),
@@ -101,17 +101,17 @@ final class ClusterStatus {
     }
 
     /** Returns a problem for the brokers that their peers can reach but that did not respond to this client. */
-    private Optional<Problem> silent() {
-        List<Affected> silent = cluster.brokers().stream()
+    private Optional<Problem> unresponsive() {
+        List<Affected> unresponsive = cluster.brokers().stream()
                 .filter(broker -> broker.alive() && !health.containsKey(broker.id()))
                 .map(broker -> new Affected(
                         "broker " + broker.id(),
-                        "no response at " + broker.client() + ", although other brokers can reach it",
+                        "no response at " + broker.address() + ", although other brokers can reach it",
                         at))
                 .toList();
         return problem(
                 "NO_RESPONSE",
-                silent,
+                unresponsive,
                 "Check that its client port is reachable from this host, and check millrace.client.advertised-host.");
     }
 
@@ -132,21 +132,21 @@ final class ClusterStatus {
                 .append(status())
                 .append("\n\n");
         text.append(brokers());
-        text.append(BrokerCommands.waiting(List.copyOf(listings.values())));
+        text.append(BrokerCommands.blockedDrains(List.copyOf(listings.values())));
         if (!topics.isEmpty()) {
             text.append("\n").append(partitions());
         }
-        problems.forEach(problem -> text.append("\n").append(told(problem)));
+        problems.forEach(problem -> text.append("\n").append(format(problem)));
         return text.toString();
     }
 
     /** Returns a hint if a replica rebalance is in progress or recommended, and otherwise an empty string. */
-    static String offer(ReplicaPlan plan) {
-        if (plan.underWay()) {
+    static String rebalanceHint(ReplicaRebalancePlan plan) {
+        if (plan.inProgress()) {
             return "\na replica rebalance is in progress: follow it with 'millrace broker list', or stop it with" + " 'millrace cluster rebalance-replicas --stop'\n";
         }
-        return plan.advised()
-                ? "\nreplicas are unbalanced (" + plan.moves().get(0).reason() + "): run 'millrace cluster rebalance-replicas', or preview it with --dry-run\n"
+        return plan.recommended()
+                ? "\nreplicas are unbalanced (" + plan.reassignments().get(0).reason() + "): run 'millrace cluster rebalance-replicas', or preview it with --dry-run\n"
                 : "";
     }
 
@@ -154,23 +154,23 @@ final class ClusterStatus {
         Table table =
                 new Table("BROKER", "STATE", "LEADS", "REPLICAS", "UNDER-REPLICATED", "LAG", "DISK FREE", "CLIENT");
         for (BrokerDescription broker : cluster.brokers()) {
-            boolean controls = cluster.controllerId().equals(OptionalInt.of(broker.id()));
-            BrokerHealth known = health.get(broker.id());
-            String state = (known != null ? "up" : broker.alive() ? "no response" : "down")
-                    + (controls ? ", controller" : "")
-                    + listing(broker).map(BrokerCommands::drained).orElse("");
-            if (known == null) {
-                table.row(broker.id(), state, "-", "-", "-", "-", "-", broker.client());
+            boolean isController = cluster.controllerId().equals(OptionalInt.of(broker.id()));
+            BrokerHealth report = health.get(broker.id());
+            String state = (report != null ? "up" : broker.alive() ? "no response" : "down")
+                    + (isController ? ", controller" : "")
+                    + listing(broker).map(BrokerCommands::drainSuffix).orElse("");
+            if (report == null) {
+                table.row(broker.id(), state, "-", "-", "-", "-", "-", broker.address());
             } else {
                 table.row(
                         broker.id(),
                         state,
-                        known.leaders(),
-                        known.replicas(),
-                        known.underReplicated(),
-                        known.lagEntriesMax(),
-                        bytes(known.diskFreeBytes()),
-                        broker.client());
+                        report.leaders(),
+                        report.replicas(),
+                        report.underReplicated(),
+                        report.lagEntriesMax(),
+                        bytes(report.diskFreeBytes()),
+                        broker.address());
             }
         }
         return table;
@@ -196,17 +196,17 @@ final class ClusterStatus {
                 long led = topic.partitions().stream()
                         .filter(partition -> partition.leader().equals(OptionalInt.of(broker.id())))
                         .count();
-                long kept = topic.partitions().stream()
+                long hosted = topic.partitions().stream()
                         .filter(partition -> partition.replicas().contains(broker.id()))
                         .count();
-                row.add(kept == 0 && led == 0 ? "-" : led + "/" + kept);
+                row.add(hosted == 0 && led == 0 ? "-" : led + "/" + hosted);
             }
             table.row(row.toArray());
         }
         return table;
     }
 
-    private String told(Problem problem) {
+    private String format(Problem problem) {
         StringBuilder text = new StringBuilder();
         text.append(problem.severity())
                 .append(' ')
@@ -215,9 +215,9 @@ final class ClusterStatus {
                 .append(", for ")
                 .append(age(Duration.between(problem.since(), at)))
                 .append('\n');
-        problem.affected().stream().limit(AFFECTED_SHOWN).forEach(one -> text.append("  ")
-                .append(one.subject())
-                .append(one.detail().isEmpty() ? "" : ": " + one.detail())
+        problem.affected().stream().limit(AFFECTED_SHOWN).forEach(resource -> text.append("  ")
+                .append(resource.subject())
+                .append(resource.detail().isEmpty() ? "" : ": " + resource.detail())
                 .append('\n'));
         if (problem.count() > AFFECTED_SHOWN) {
             text.append("  and ").append(problem.count() - AFFECTED_SHOWN).append(" more\n");
@@ -232,7 +232,7 @@ final class ClusterStatus {
     }
 
     private static String bytes(OptionalLong bytes) {
-        return bytes.isEmpty() ? "-" : ByteSize.text(bytes.getAsLong());
+        return bytes.isEmpty() ? "-" : ByteSize.format(bytes.getAsLong());
     }
 
     // ------------------------------------------------------------------------------------------------ JSON output
@@ -265,24 +265,24 @@ final class ClusterStatus {
     private void write(JsonGenerator out, BrokerDescription broker) throws IOException {
         out.writeStartObject();
         out.writeNumberField("id", broker.id());
-        out.writeStringField("client", broker.client().toString());
-        out.writeStringField("http", broker.http());
+        out.writeStringField("client", broker.address().toString());
+        out.writeStringField("http", broker.httpAddress());
         out.writeBooleanField("alive", broker.alive());
         out.writeBooleanField(
                 "draining", listing(broker).filter(BrokerListing::draining).isPresent());
-        BrokerHealth known = health.get(broker.id());
-        out.writeBooleanField("responsive", known != null);
-        if (known != null) {
-            out.writeStringField("version", known.version());
-            out.writeStringField("status", known.status().name());
-            out.writeNumberField("leaders", known.leaders());
-            out.writeNumberField("replicas", known.replicas());
-            out.writeNumberField("underReplicated", known.underReplicated());
-            out.writeNumberField("lagEntriesMax", known.lagEntriesMax());
-            if (known.diskFreeBytes().isPresent()) {
-                out.writeNumberField("diskFreeBytes", known.diskFreeBytes().getAsLong());
+        BrokerHealth report = health.get(broker.id());
+        out.writeBooleanField("responsive", report != null);
+        if (report != null) {
+            out.writeStringField("version", report.version());
+            out.writeStringField("status", report.status().name());
+            out.writeNumberField("leaders", report.leaders());
+            out.writeNumberField("replicas", report.replicas());
+            out.writeNumberField("underReplicated", report.underReplicated());
+            out.writeNumberField("lagEntriesMax", report.lagEntriesMax());
+            if (report.diskFreeBytes().isPresent()) {
+                out.writeNumberField("diskFreeBytes", report.diskFreeBytes().getAsLong());
             }
-            out.writeNumberField("diskReserveBytes", known.diskReserveBytes());
+            out.writeNumberField("diskReserveBytes", report.diskReserveBytes());
         }
         out.writeEndObject();
     }
@@ -315,11 +315,11 @@ final class ClusterStatus {
         out.writeStringField("since", problem.since().toString());
         out.writeStringField("remedy", problem.remedy());
         out.writeArrayFieldStart("affected");
-        for (Affected one : problem.affected()) {
+        for (Affected resource : problem.affected()) {
             out.writeStartObject();
-            out.writeStringField("subject", one.subject());
-            out.writeStringField("detail", one.detail());
-            out.writeStringField("since", one.since().toString());
+            out.writeStringField("subject", resource.subject());
+            out.writeStringField("detail", resource.detail());
+            out.writeStringField("since", resource.since().toString());
             out.writeEndObject();
         }
         out.writeEndArray();

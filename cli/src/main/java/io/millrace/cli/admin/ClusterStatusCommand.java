@@ -1,6 +1,6 @@
 package io.millrace.cli.admin;
 
-import io.millrace.cli.support.Advice;
+import io.millrace.cli.support.ErrorFormatter;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Json;
@@ -26,7 +26,7 @@ final class ClusterStatusCommand implements Runnable {
     /** The ANSI sequence that moves the cursor to the top left and clears the screen. */
     private static final String CLEAR = "\u001b[H\u001b[2J";
 
-    private static final String USUAL_PERIOD = "2s";
+    private static final String DEFAULT_INTERVAL = "2s";
 
     private final Console console;
 
@@ -40,9 +40,9 @@ final class ClusterStatusCommand implements Runnable {
             names = "--watch",
             paramLabel = "TIME",
             arity = "0..1",
-            fallbackValue = USUAL_PERIOD,
+            fallbackValue = DEFAULT_INTERVAL,
             converter = ConnectionOptions.DurationConverter.class,
-            description = "Refresh at this interval until interrupted. Default interval: " + USUAL_PERIOD + ".")
+            description = "Refresh at this interval until interrupted. Default interval: " + DEFAULT_INTERVAL + ".")
     private Duration watch;
 
     ClusterStatusCommand(Console console) {
@@ -53,11 +53,11 @@ final class ClusterStatusCommand implements Runnable {
     public void run() {
         try (MillraceClient client = connection.client(console)) {
             if (watch == null) {
-                console.print(show(client.admin()));
+                console.print(render(client.admin()));
                 return;
             }
             while (true) {
-                console.print((json ? "" : CLEAR) + showOrSayWhyNot(client.admin()));
+                console.print((json ? "" : CLEAR) + renderOrError(client.admin()));
                 Thread.sleep(watch.toMillis());
             }
         } catch (InterruptedException e) {
@@ -65,7 +65,7 @@ final class ClusterStatusCommand implements Runnable {
         }
     }
 
-    private String show(Admin admin) {
+    private String render(Admin admin) {
         ClusterDescription cluster = admin.describeCluster();
         ClusterStatus status = new ClusterStatus(
                 cluster,
@@ -73,31 +73,31 @@ final class ClusterStatusCommand implements Runnable {
                 admin.listTopics(true),
                 admin.askHealth(cluster.brokers()),
                 Instant.now());
-        return json ? Json.line(status::writeTo) : status.text() + (status.isWell() ? offer(admin) : "");
+        return json ? Json.line(status::writeTo) : status.text() + (status.isHealthy() ? rebalanceHint(admin) : "");
     }
 
     /** Returns a rebalancing hint for a healthy cluster. */
-    private static String offer(Admin admin) {
+    private static String rebalanceHint(Admin admin) {
         try {
-            return ClusterStatus.offer(admin.rebalanceReplicas(true));
+            return ClusterStatus.rebalanceHint(admin.rebalanceReplicas(true));
         } catch (MillraceException e) {
             return ""; // a new problem will show up in the next status
         }
     }
 
     /** Renders errors instead of throwing them, so that {@code --watch} keeps running until the cluster recovers. */
-    private String showOrSayWhyNot(Admin admin) {
+    private String renderOrError(Admin admin) {
         try {
-            return show(admin);
+            return render(admin);
         } catch (MillraceException e) {
-            String why = Advice.describe(e);
+            String error = ErrorFormatter.describe(e);
             return json
                     ? Json.line(out -> {
                         out.writeStartObject();
-                        out.writeStringField("error", why);
+                        out.writeStringField("error", error);
                         out.writeEndObject();
                     })
-                    : "millrace: " + why + "\n";
+                    : "millrace: " + error + "\n";
         }
     }
 }

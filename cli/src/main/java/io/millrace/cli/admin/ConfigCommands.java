@@ -36,7 +36,7 @@ final class ConfigCommands implements Runnable {
     static CommandLine commandLine(Console console) {
         return new CommandLine(new ConfigCommands())
                 .addSubcommand(new Describe(console))
-                .addSubcommand(new Change(console))
+                .addSubcommand(new SetOverrides(console))
                 .addSubcommand(new Unset(console));
     }
 
@@ -46,7 +46,7 @@ final class ConfigCommands implements Runnable {
     }
 
     /** The scope of a command, which is either one broker or all brokers. */
-    private static final class Whose {
+    private static final class Scope {
         @Option(names = "--broker", paramLabel = "N", required = true, description = "Select one broker by id.")
         private @Nullable Integer broker;
 
@@ -57,7 +57,7 @@ final class ConfigCommands implements Runnable {
             return all || broker == null ? OptionalInt.empty() : OptionalInt.of(broker);
         }
 
-        static String told(OptionalInt broker) {
+        static String format(OptionalInt broker) {
             return broker.isPresent() ? "broker " + broker.getAsInt() : "all brokers";
         }
     }
@@ -69,7 +69,7 @@ final class ConfigCommands implements Runnable {
                     "Show the dynamic overrides. With --broker, show all effective settings of that broker, where each value" + " comes from, and whether it can be changed without a restart.")
     static final class Describe extends ClientCommand {
         @ArgGroup
-        private Whose whose = new Whose();
+        private Scope scope = new Scope();
 
         @Option(names = "--json", description = "Print JSON instead of a table.")
         private boolean json;
@@ -80,12 +80,12 @@ final class ConfigCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            BrokerConfig config = client.admin().describeBrokerConfig(whose.broker());
-            boolean one = whose.broker().isPresent();
+            BrokerConfig config = client.admin().describeBrokerConfig(scope.broker());
+            boolean singleBroker = scope.broker().isPresent();
             console.print(
                     json
-                            ? Json.line(out -> write(out, config, one, whose.all))
-                            : one ? settings(config).toString() : given(config, whose.all));
+                            ? Json.line(out -> write(out, config, singleBroker, scope.all))
+                            : singleBroker ? settings(config).toString() : overrides(config, scope.all));
         }
 
         static Table settings(BrokerConfig config) {
@@ -94,53 +94,53 @@ final class ConfigCommands implements Runnable {
                 table.row(
                         setting.key(),
                         setting.value(),
-                        setting.origin(),
+                        setting.source(),
                         setting.location().isEmpty() ? "-" : setting.location(),
-                        setting.live() ? "live" : "restart");
+                        setting.dynamic() ? "live" : "restart");
             }
             return table;
         }
 
         /** @param clusterWideOnly whether to show only the cluster-wide overrides */
-        static String given(BrokerConfig config, boolean ofAll) {
+        static String overrides(BrokerConfig config, boolean clusterWideOnly) {
             Table table = new Table("SCOPE", "SETTING", "VALUE");
             boolean isEmpty = true;
-            for (var given : config.given().entrySet()) {
-                if (!ofAll || given.getKey().isEmpty()) {
-                    given.getValue().forEach((name, value) -> table.row(Whose.told(given.getKey()), name, value));
-                    isEmpty &= given.getValue().isEmpty();
+            for (var overrides : config.overrides().entrySet()) {
+                if (!clusterWideOnly || overrides.getKey().isEmpty()) {
+                    overrides.getValue().forEach((name, value) -> table.row(Scope.format(overrides.getKey()), name, value));
+                    isEmpty &= overrides.getValue().isEmpty();
                 }
             }
             return isEmpty
-                    ? "no " + (ofAll ? "cluster-wide " : "") + "dynamic overrides are set\n"
+                    ? "no " + (clusterWideOnly ? "cluster-wide " : "") + "dynamic overrides are set\n"
                     : table.toString();
         }
 
-        private static void write(JsonGenerator out, BrokerConfig config, boolean one, boolean ofAll)
+        private static void write(JsonGenerator out, BrokerConfig config, boolean singleBroker, boolean clusterWideOnly)
                 throws IOException {
             out.writeStartObject();
-            if (one) {
-                out.writeNumberField("brokerId", config.broker());
+            if (singleBroker) {
+                out.writeNumberField("brokerId", config.brokerId());
                 out.writeArrayFieldStart("settings");
                 for (BrokerConfig.Setting setting : config.settings()) {
                     out.writeStartObject();
                     out.writeStringField("key", setting.key());
                     out.writeStringField("value", setting.value());
-                    out.writeStringField("origin", setting.origin());
+                    out.writeStringField("origin", setting.source());
                     out.writeStringField("location", setting.location());
-                    out.writeBooleanField("live", setting.live());
+                    out.writeBooleanField("live", setting.dynamic());
                     out.writeEndObject();
                 }
                 out.writeEndArray();
             } else {
                 out.writeObjectFieldStart("overrides");
-                for (var given : config.given().entrySet()) {
-                    if (ofAll && given.getKey().isPresent()) {
+                for (var overrides : config.overrides().entrySet()) {
+                    if (clusterWideOnly && overrides.getKey().isPresent()) {
                         continue;
                     }
                     out.writeObjectFieldStart(
-                            given.getKey().isPresent() ? "" + given.getKey().getAsInt() : "all");
-                    for (Map.Entry<String, String> setting : given.getValue().entrySet()) {
+                            overrides.getKey().isPresent() ? "" + overrides.getKey().getAsInt() : "all");
+                    for (Map.Entry<String, String> setting : overrides.getValue().entrySet()) {
                         out.writeStringField(setting.getKey(), setting.getValue());
                     }
                     out.writeEndObject();
@@ -156,9 +156,9 @@ final class ConfigCommands implements Runnable {
             mixinStandardHelpOptions = true,
             description =
                     "Override settings without a restart. Overrides persist across restarts and take precedence over the" + " broker's own configuration. 'describe --broker N' shows which settings are dynamic.")
-    static final class Change extends ClientCommand {
+    static final class SetOverrides extends ClientCommand {
         @ArgGroup(multiplicity = "1")
-        private Whose whose = new Whose();
+        private Scope scope = new Scope();
 
         @Parameters(
                 paramLabel = "NAME=VALUE",
@@ -166,14 +166,14 @@ final class ConfigCommands implements Runnable {
                 description = "Settings to override, for example replica-replacement-delay=30m or leader-balance.enabled=off.")
         private Map<String, String> settings = new LinkedHashMap<>();
 
-        Change(Console console) {
+        SetOverrides(Console console) {
             super(console);
         }
 
         @Override
         protected void run(MillraceClient client) {
-            client.admin().alterBrokerConfig(whose.broker(), settings, List.of());
-            console.print("set for " + Whose.told(whose.broker()) + ": " + settings + "\n");
+            client.admin().alterBrokerConfig(scope.broker(), settings, List.of());
+            console.print("set for " + Scope.format(scope.broker()) + ": " + settings + "\n");
         }
     }
 
@@ -183,7 +183,7 @@ final class ConfigCommands implements Runnable {
             description = "Remove dynamic overrides. Each setting falls back to the cluster-wide override, if any, and then to the" + " broker's own configuration.")
     static final class Unset extends ClientCommand {
         @ArgGroup(multiplicity = "1")
-        private Whose whose = new Whose();
+        private Scope scope = new Scope();
 
         @Parameters(paramLabel = "NAME", arity = "1..*", description = "Which.")
         private List<String> names = List.of();
@@ -195,14 +195,14 @@ final class ConfigCommands implements Runnable {
         @Override
         protected void run(MillraceClient client) {
             console.print(
-                    told(client.admin().alterBrokerConfig(whose.broker(), Map.of(), names), whose.broker(), names));
+                    format(client.admin().alterBrokerConfig(scope.broker(), Map.of(), names), scope.broker(), names));
         }
 
-        static String told(boolean changed, OptionalInt broker, List<String> names) {
-            String what = " for " + Whose.told(broker) + ": " + String.join(", ", names);
+        static String format(boolean changed, OptionalInt broker, List<String> names) {
+            String details = " for " + Scope.format(broker) + ": " + String.join(", ", names);
             return changed
-                    ? "unset" + what + "\n"
-                    : "nothing to unset" + what + "; list the overrides with 'millrace broker config describe'\n";
+                    ? "unset" + details + "\n"
+                    : "nothing to unset" + details + "; list the overrides with 'millrace broker config describe'\n";
         }
     }
 }

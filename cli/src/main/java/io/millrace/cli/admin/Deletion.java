@@ -1,7 +1,7 @@
 package io.millrace.cli.admin;
 
 import io.millrace.cli.support.Console;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import java.util.List;
 import java.util.function.Consumer;
@@ -17,21 +17,21 @@ final class Deletion {
      * @param kind the kind of resource, for messages
      * @param ignoredError an error code that is reported but does not fail the command, or null
      */
-    static void each(
+    static void deleteAll(
             Console console,
-            String what,
+            String kind,
             List<String> names,
             Consumer<String> delete,
-            @Nullable FailureReason noError) {
+            @Nullable ErrorCode ignoredError) {
         for (String name : names) {
             try {
                 delete.accept(name);
                 console.report("deleted " + name + "\n");
             } catch (MillraceException e) {
-                if (e.reason() != noError) {
+                if (e.errorCode() != ignoredError) {
                     throw e;
                 }
-                console.err().println("millrace: " + what + " " + name + " does not exist");
+                console.err().println("millrace: " + kind + " " + name + " does not exist");
             }
         }
     }

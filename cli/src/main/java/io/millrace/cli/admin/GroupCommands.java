@@ -10,10 +10,10 @@ import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.GroupDescription;
 import io.millrace.client.admin.GroupDescription.MemberDescription;
-import io.millrace.client.admin.GroupDescription.PartitionOfGroup;
+import io.millrace.client.admin.GroupDescription.PartitionProgress;
 import io.millrace.client.admin.GroupListing;
 import io.millrace.client.admin.OffsetReset;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.protocol.TopicPartition;
 import java.io.IOException;
 import java.time.DateTimeException;
@@ -76,7 +76,7 @@ public final class GroupCommands implements Runnable {
 
         private static String table(List<GroupListing> groups) {
             Table table = new Table("GROUP", "STATE", "MEMBERS");
-            groups.forEach(group -> table.row(group.group(), group.state(), group.members()));
+            groups.forEach(group -> table.row(group.groupId(), group.state(), group.members()));
             return table.toString();
         }
 
@@ -85,7 +85,7 @@ public final class GroupCommands implements Runnable {
             out.writeArrayFieldStart("groups");
             for (GroupListing group : groups) {
                 out.writeStartObject();
-                out.writeStringField("group", group.group());
+                out.writeStringField("group", group.groupId());
                 out.writeStringField("state", group.state());
                 out.writeNumberField("members", group.members());
                 out.writeEndObject();
@@ -120,24 +120,24 @@ public final class GroupCommands implements Runnable {
             console.print(
                     json
                             ? Json.line(out -> write(out, found))
-                            : head(found) + (members ? memberTable(found) : partitionTable(found)));
+                            : summary(found) + (members ? memberTable(found) : partitionTable(found)));
         }
 
-        private static String head(GroupDescription group) {
-            return group.group() + ": " + group.state() + ", "
+        private static String summary(GroupDescription group) {
+            return group.groupId() + ": " + group.state() + ", "
                     + Text.count(group.members().size(), "member", "members") + ", assignor " + group.assignor()
                     + ", epoch " + group.epoch() + "\n";
         }
 
         private static Table partitionTable(GroupDescription group) {
             Table table = new Table("TOPIC", "PARTITION", "COMMITTED", "LATEST", "LAG", "MEMBER");
-            for (PartitionOfGroup partition : group.partitions()) {
+            for (PartitionProgress partition : group.partitions()) {
                 table.row(
                         partition.partition().topic(),
                         partition.partition().partition(),
-                        GroupCommands.known(partition.committed()),
-                        GroupCommands.known(partition.latest()),
-                        GroupCommands.known(partition.lag()),
+                        GroupCommands.orPlaceholder(partition.committedOffset()),
+                        GroupCommands.orPlaceholder(partition.endOffset()),
+                        GroupCommands.orPlaceholder(partition.lag()),
                         partition.memberId().orElse(UNKNOWN));
             }
             return table;
@@ -147,9 +147,9 @@ public final class GroupCommands implements Runnable {
             Table table = new Table("MEMBER", "INSTANCE", "RACK", "PARTITIONS", "REVOKING");
             for (MemberDescription member : group.members()) {
                 table.row(
-                        member.memberId() + (member.away() ? " (away)" : ""),
-                        known(member.instanceId()),
-                        known(member.rack()),
+                        member.memberId() + (member.disconnected() ? " (away)" : ""),
+                        orPlaceholder(member.instanceId()),
+                        orPlaceholder(member.rack()),
                         names(member.assignment()),
                         names(member.revoking()));
             }
@@ -157,16 +157,16 @@ public final class GroupCommands implements Runnable {
         }
 
         private static String names(List<TopicPartition> partitions) {
-            return known(partitions.stream().map(TopicPartition::toString).collect(Collectors.joining(",")));
+            return orPlaceholder(partitions.stream().map(TopicPartition::toString).collect(Collectors.joining(",")));
         }
 
-        private static String known(String text) {
+        private static String orPlaceholder(String text) {
             return text.isEmpty() ? UNKNOWN : text;
         }
 
         private static void write(JsonGenerator out, GroupDescription group) throws IOException {
             out.writeStartObject();
-            out.writeStringField("group", group.group());
+            out.writeStringField("group", group.groupId());
             out.writeStringField("state", group.state());
             out.writeNumberField("epoch", group.epoch());
             out.writeStringField("assignor", group.assignor());
@@ -178,17 +178,17 @@ public final class GroupCommands implements Runnable {
                 out.writeStringField("rack", member.rack());
                 write(out, "assignment", member.assignment());
                 write(out, "revoking", member.revoking());
-                out.writeBooleanField("temporarilyLeft", member.away());
+                out.writeBooleanField("temporarilyLeft", member.disconnected());
                 out.writeEndObject();
             }
             out.writeEndArray();
             out.writeArrayFieldStart("partitions");
-            for (PartitionOfGroup partition : group.partitions()) {
+            for (PartitionProgress partition : group.partitions()) {
                 out.writeStartObject();
                 out.writeStringField("topic", partition.partition().topic());
                 out.writeNumberField("partition", partition.partition().partition());
-                GroupCommands.write(out, "committedOffset", partition.committed());
-                GroupCommands.write(out, "latestOffset", partition.latest());
+                GroupCommands.write(out, "committedOffset", partition.committedOffset());
+                GroupCommands.write(out, "latestOffset", partition.endOffset());
                 GroupCommands.write(out, "lag", partition.lag());
                 out.writeStringField("metadata", partition.metadata());
                 write(out, "memberId", partition.memberId());
@@ -231,7 +231,7 @@ public final class GroupCommands implements Runnable {
                 paramLabel = "PLACE",
                 description =
                         "New position: 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z, which selects the" + " first record at or after it.")
-        private String place;
+        private String position;
 
         @Option(
                 names = {"-t", "--topic"},
@@ -250,7 +250,7 @@ public final class GroupCommands implements Runnable {
         }
 
         @Override
-        protected void check() {
+        protected void validate() {
             target = target();
         }
 
@@ -263,24 +263,24 @@ public final class GroupCommands implements Runnable {
             Table table = new Table("TOPIC", "PARTITION", "BEFORE", "AFTER");
             for (OffsetReset reset : resets) {
                 table.row(
-                        reset.partition().topic(), reset.partition().partition(), known(reset.before()), reset.after());
+                        reset.partition().topic(), reset.partition().partition(), orPlaceholder(reset.before()), reset.after());
             }
             console.print(table.toString());
         }
 
         private OffsetReset.Target target() {
-            if (place.equals("earliest")) {
+            if (position.equals("earliest")) {
                 return OffsetReset.Target.End.EARLIEST;
-            } else if (place.equals("latest")) {
+            } else if (position.equals("latest")) {
                 return OffsetReset.Target.End.LATEST;
-            } else if (place.matches("[0-9]{1,18}")) {
-                return new OffsetReset.Target.Offset(Long.parseLong(place));
+            } else if (position.matches("[0-9]{1,18}")) {
+                return new OffsetReset.Target.Offset(Long.parseLong(position));
             }
             try {
-                return new OffsetReset.Target.Time(Instant.parse(place));
+                return new OffsetReset.Target.Time(Instant.parse(position));
             } catch (DateTimeException e) {
-                throw wrongUsage(
-                        "invalid --to '" + place + "': expected 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z",
+                throw usageError(
+                        "invalid --to '" + position + "': expected 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z",
                         e);
             }
         }
@@ -304,16 +304,16 @@ public final class GroupCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            Deletion.each(
+            Deletion.deleteAll(
                     console,
                     "group",
                     groups,
                     client.admin()::deleteGroup,
-                    ifExists ? FailureReason.UNKNOWN_GROUP : null);
+                    ifExists ? ErrorCode.UNKNOWN_GROUP : null);
         }
     }
 
-    private static String known(OptionalLong value) {
+    private static String orPlaceholder(OptionalLong value) {
         return value.isPresent() ? Long.toString(value.getAsLong()) : UNKNOWN;
     }
 

@@ -15,7 +15,7 @@ public final class LauncherCommands {
     private LauncherCommands() {}
 
     /** A command that accepts any arguments and refers the user to the launcher. */
-    private abstract static class OfLauncher implements Runnable {
+    private abstract static class LauncherCommand implements Runnable {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Spec
         private CommandSpec spec;
@@ -36,15 +36,15 @@ public final class LauncherCommands {
     @Command(
             name = "quickstart",
             description = "Start a local cluster of three brokers and send a file through it." + " Manage it with 'quickstart status' and 'quickstart stop'.")
-    public static final class Quickstart extends OfLauncher {}
+    public static final class Quickstart extends LauncherCommand {}
 
     /** The command that runs one broker in the foreground. */
     @Command(name = "start", description = "Run a broker in the foreground: --config FILE [-Dkey=value].")
-    static final class StartBroker extends OfLauncher {}
+    static final class StartBroker extends LauncherCommand {}
 
     /** The command that runs the Raft simulator. */
     @Command(
             name = "simulate",
             description = "Simulate Raft groups under injected faults and check their safety: --seed N, --seeds M or --minutes K.")
-    public static final class Simulate extends OfLauncher {}
+    public static final class Simulate extends LauncherCommand {}
 }

@@ -9,35 +9,35 @@ import java.util.Optional;
  */
 final class LeaderProgress {
     /** Frequent enough to show progress without flooding a log. */
-    private static final long TELL_EVERY_NANOS = 2_000_000_000L;
+    private static final long REPORT_INTERVAL_NANOS = 2_000_000_000L;
 
-    private final long patienceNanos;
-    private int most;
-    private long grewNanos;
-    private long toldNanos;
+    private final long stallTimeoutNanos;
+    private int leadersMax;
+    private long lastProgressNanos;
+    private long lastReportNanos;
 
     /** @param stallTimeoutNanos how long to wait without a new leader before giving up */
-    LeaderProgress(long patienceNanos, long nowNanos) {
-        this.patienceNanos = patienceNanos;
-        this.grewNanos = nowNanos;
-        this.toldNanos = nowNanos - TELL_EVERY_NANOS;
+    LeaderProgress(long stallTimeoutNanos, long nowNanos) {
+        this.stallTimeoutNanos = stallTimeoutNanos;
+        this.lastProgressNanos = nowNanos;
+        this.lastReportNanos = nowNanos - REPORT_INTERVAL_NANOS;
     }
 
     /** Records the current count and returns a progress line if it is time for one. */
-    Optional<String> look(int withLeader, int partitions, long nowNanos) {
-        if (withLeader > most) {
-            most = withLeader;
-            grewNanos = nowNanos;
+    Optional<String> update(int withLeader, int partitions, long nowNanos) {
+        if (withLeader > leadersMax) {
+            leadersMax = withLeader;
+            lastProgressNanos = nowNanos;
         }
-        if (withLeader == partitions || nowNanos - toldNanos < TELL_EVERY_NANOS) {
+        if (withLeader == partitions || nowNanos - lastReportNanos < REPORT_INTERVAL_NANOS) {
             return Optional.empty();
         }
-        toldNanos = nowNanos;
+        lastReportNanos = nowNanos;
         return Optional.of(String.format(Locale.ROOT, "%,d of %,d partitions have a leader", withLeader, partitions));
     }
 
     /** Returns whether the number of leaders has not grown within the timeout. */
     boolean isStuck(long nowNanos) {
-        return nowNanos - grewNanos >= patienceNanos;
+        return nowNanos - lastProgressNanos >= stallTimeoutNanos;
     }
 }

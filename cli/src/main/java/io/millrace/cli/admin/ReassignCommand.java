@@ -28,13 +28,13 @@ import picocli.CommandLine.Parameters;
         description =
                 "Move a partition to other brokers, change a topic's replication factor, or list the reassignments in" + " progress. Producers and consumers keep running.")
 final class ReassignCommand extends ClientCommand {
-    private static final int LOOKS_AT_END = 6;
+    private static final int VERIFY_ATTEMPTS = 6;
 
     @Parameters(
             arity = "0..1",
             paramLabel = "TOPIC[:PARTITION]",
             description = "The partition to move, for example orders:0, or the topic for --replication-factor." + " Omit it to list the reassignments in progress.")
-    private @Nullable String named;
+    private @Nullable String subject;
 
     @Option(
             names = "--to",
@@ -67,30 +67,30 @@ final class ReassignCommand extends ClientCommand {
     }
 
     @Override
-    protected void check() {
-        long wishes = Stream.of(!to.isEmpty(), cancel, replicationFactor != null)
-                .filter(given -> given)
+    protected void validate() {
+        long actions = Stream.of(!to.isEmpty(), cancel, replicationFactor != null)
+                .filter(present -> present)
                 .count();
-        if (wishes != (named == null ? 0 : 1)) {
-            throw wrongUsage(
+        if (actions != (subject == null ? 0 : 1)) {
+            throw usageError(
                     "expected TOPIC:PARTITION with --to or --cancel, TOPIC with --replication-factor, or no arguments");
         }
     }
 
     @Override
     protected void run(MillraceClient client) {
-        if (named == null) {
+        if (subject == null) {
             console.print(table(client.admin().listReassignments()));
         } else if (replicationFactor != null) {
-            resize(client, named, replicationFactor);
+            changeReplicationFactor(client, subject, replicationFactor);
         } else {
-            reassign(client, parsed(named));
+            reassign(client, parsePartition(subject));
         }
     }
 
-    private void resize(MillraceClient client, String topic, int replicas) {
-        MovePrinter.print(console, client.admin().setReplicationFactor(topic, replicas, dryRun, replace), dryRun);
-        if (!dryRun && !noWait && isOver(client, partition -> partition.topic().equals(topic))) {
+    private void changeReplicationFactor(MillraceClient client, String topic, int replicas) {
+        ReassignmentPrinter.print(console, client.admin().setReplicationFactor(topic, replicas, dryRun, replace), dryRun);
+        if (!dryRun && !noWait && awaitCompletion(client, partition -> partition.topic().equals(topic))) {
             requireDone(() -> client.admin().describeTopic(topic).partitions().stream()
                     .flatMap(partition -> problemWith(topic, partition, replicas).stream())
                     .findFirst());
@@ -99,8 +99,8 @@ final class ReassignCommand extends ClientCommand {
     }
 
     private void reassign(MillraceClient client, TopicPartition moved) {
-        MovePrinter.print(console, client.admin().reassignPartitions(Map.of(moved, to), dryRun, replace), dryRun);
-        if (!dryRun && !noWait && isOver(client, moved::equals)) {
+        ReassignmentPrinter.print(console, client.admin().reassignPartitions(Map.of(moved, to), dryRun, replace), dryRun);
+        if (!dryRun && !noWait && awaitCompletion(client, moved::equals)) {
             if (!cancel) {
                 requireDone(() -> problemWith(
                         moved,
@@ -116,10 +116,10 @@ final class ReassignCommand extends ClientCommand {
     }
 
     /** Verifies the result, because another operator may have cancelled or replaced the reassignment. */
-    private static void requireDone(Supplier<Optional<String>> look) {
+    private static void requireDone(Supplier<Optional<String>> check) {
         Optional<String> problem = Optional.empty();
-        for (int looks = 0; looks < LOOKS_AT_END; looks++) {
-            problem = look.get();
+        for (int attempt = 0; attempt < VERIFY_ATTEMPTS; attempt++) {
+            problem = check.get();
             if (problem.isEmpty()) {
                 return;
             }
@@ -128,66 +128,66 @@ final class ReassignCommand extends ClientCommand {
         throw new CliException(problem.orElseThrow());
     }
 
-    static Optional<String> problemWith(TopicPartition moved, List<Integer> wanted, List<Integer> replicas) {
-        return replicas.equals(wanted)
+    static Optional<String> problemWith(TopicPartition moved, List<Integer> expected, List<Integer> replicas) {
+        return replicas.equals(expected)
                 ? Optional.empty()
-                : Optional.of(moved + " is on brokers " + MovePrinter.ids(replicas) + " instead of " + MovePrinter.ids(wanted) + ": the reassignment was cancelled or replaced");
+                : Optional.of(moved + " is on brokers " + ReassignmentPrinter.ids(replicas) + " instead of " + ReassignmentPrinter.ids(expected) + ": the reassignment was cancelled or replaced");
     }
 
     private static Optional<String> problemWith(
             String topic, TopicDescription.PartitionDescription partition, int replicas) {
         return partition.replicas().size() == replicas
                 ? Optional.empty()
-                : Optional.of(new TopicPartition(topic, partition.partition()) + " is on brokers " + MovePrinter.ids(partition.replicas()) + ", but should have " + Text.count(replicas, "replica", "replicas") + ": its reassignment was cancelled or replaced");
+                : Optional.of(new TopicPartition(topic, partition.partition()) + " is on brokers " + ReassignmentPrinter.ids(partition.replicas()) + ", but should have " + Text.count(replicas, "replica", "replicas") + ": its reassignment was cancelled or replaced");
     }
 
     /**
      * Waits until the matching reassignments have finished. Returns false without waiting further if a cancellation is
      * blocked, as when the partition has no leader to apply it.
      */
-    private boolean isOver(MillraceClient client, Predicate<TopicPartition> moved) {
-        WaitingNotice notice = new WaitingNotice();
+    private boolean awaitCompletion(MillraceClient client, Predicate<TopicPartition> moved) {
+        BlockedReasonFilter notice = new BlockedReasonFilter();
         while (true) {
-            Optional<PartitionReassignment> open = client.admin().listReassignments().stream()
-                    .filter(one -> moved.test(one.partition()))
+            Optional<PartitionReassignment> inProgress = client.admin().listReassignments().stream()
+                    .filter(reassignment -> moved.test(reassignment.partition()))
                     .findFirst();
-            if (open.isEmpty()) {
+            if (inProgress.isEmpty()) {
                 return true;
             }
-            Optional<String> news = notice.look(open.get().blockedReason());
-            news.ifPresent(blockedReason -> console.err()
+            Optional<String> newReason = notice.update(inProgress.get().blockedReason());
+            newReason.ifPresent(blockedReason -> console.err()
                     .println("millrace: " + blockedReason
                             + (cancel
                                     ? "; not waiting for the cancellation to finish"
                                     : "; run 'millrace cluster status' for details, or use --cancel to cancel the reassignment")));
-            if (cancel && news.isPresent()) {
+            if (cancel && newReason.isPresent()) {
                 return false;
             }
             pause("interrupted; the reassignment continues in the background");
         }
     }
 
-    private TopicPartition parsed(String text) {
+    private TopicPartition parsePartition(String text) {
         int colon = text.lastIndexOf(':');
         try {
             return new TopicPartition(
                     text.substring(0, Math.max(0, colon)), Integer.parseInt(text.substring(colon + 1)));
         } catch (IllegalArgumentException e) {
-            throw wrongUsage("invalid partition '" + text + "': expected TOPIC:PARTITION, for example orders:0", e);
+            throw usageError("invalid partition '" + text + "': expected TOPIC:PARTITION, for example orders:0", e);
         }
     }
 
-    static String table(List<PartitionReassignment> open) {
-        if (open.isEmpty()) {
+    static String table(List<PartitionReassignment> inProgress) {
+        if (inProgress.isEmpty()) {
             return "no reassignments in progress\n";
         }
         Table table = new Table("PARTITION", "ON", "TO", "CAUSE", "BLOCKED BY");
-        open.forEach(move -> table.row(
-                move.partition(),
-                MovePrinter.ids(move.replicas()),
-                MovePrinter.ids(move.target()),
-                move.cause().name().toLowerCase(Locale.ROOT),
-                move.blockedReason().isEmpty() ? "-" : move.blockedReason()));
+        inProgress.forEach(entry -> table.row(
+                entry.partition(),
+                ReassignmentPrinter.ids(entry.replicas()),
+                ReassignmentPrinter.ids(entry.targetReplicas()),
+                entry.cause().name().toLowerCase(Locale.ROOT),
+                entry.blockedReason().isEmpty() ? "-" : entry.blockedReason()));
         return table.toString();
     }
 }

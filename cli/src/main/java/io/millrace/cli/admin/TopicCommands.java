@@ -12,7 +12,7 @@ import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.admin.TopicDescription.PartitionDescription;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.TopicName;
 import java.io.IOException;
@@ -46,7 +46,7 @@ public final class TopicCommands implements Runnable {
     /** Most topics have all their leaders within this time. After it, the command starts reporting progress. */
     private static final Duration LEADER_WAIT = Duration.ofSeconds(2);
 
-    private static final String SETTINGS = " Available settings:" + "%nflush.policy: commit (default), interval or os." + "%nflush.interval.ms: time between fsyncs with flush.policy=interval. Default: 1000." + "%nretention.ms, retention.bytes: age and size limits of each partition replica; -1 is unlimited." + " Default: the broker's setting." + "%nmax.message.bytes: maximum record size. Default: the broker's setting." + "%ncompression.types: comma-separated list of allowed codecs (none, gzip, snappy, lz4, zstd)." + " Default: all." + "%ncompression.type: codec for batches that the broker builds from plain records. Default: none." + "%ncompression.threshold.bytes: minimum batch size for that codec. Default: 1024." + "%nmin.insync.replicas: reject writes while fewer replicas are in sync. Default: 1." + "%nmessage.timestamp.after.max.ms: how far in the future a timestamp may be. Default: 3600000." + "%ndeduplication.window.ms, deduplication.window.records: skip a record if one with the same key and" + " value is within this window. Default: off (deduplication.window.ms=off)." + "%nThe broker configuration can change the flush, compression and deduplication defaults of new topics.";
+    private static final String SETTINGS_HELP = " Available settings:" + "%nflush.policy: commit (default), interval or os." + "%nflush.interval.ms: time between fsyncs with flush.policy=interval. Default: 1000." + "%nretention.ms, retention.bytes: age and size limits of each partition replica; -1 is unlimited." + " Default: the broker's setting." + "%nmax.message.bytes: maximum record size. Default: the broker's setting." + "%ncompression.types: comma-separated list of allowed codecs (none, gzip, snappy, lz4, zstd)." + " Default: all." + "%ncompression.type: codec for batches that the broker builds from plain records. Default: none." + "%ncompression.threshold.bytes: minimum batch size for that codec. Default: 1024." + "%nmin.insync.replicas: reject writes while fewer replicas are in sync. Default: 1." + "%nmessage.timestamp.after.max.ms: how far in the future a timestamp may be. Default: 3600000." + "%ndeduplication.window.ms, deduplication.window.records: skip a record if one with the same key and" + " value is within this window. Default: off (deduplication.window.ms=off)." + "%nThe broker configuration can change the flush, compression and deduplication defaults of new topics.";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -90,13 +90,13 @@ public final class TopicCommands implements Runnable {
                 description = "Number of replicas per partition. Default: 3, or the number of brokers if there are fewer.")
         private @Nullable Integer replicationFactor;
 
-        @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = Assignment.DESCRIPTION)
+        @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = ReplicaAssignmentParser.DESCRIPTION)
         private List<String> assign = List.of();
 
         @Option(
                 names = {"-s", "--config"},
                 paramLabel = "NAME=VALUE",
-                description = "Set a topic setting. Can be repeated." + SETTINGS)
+                description = "Set a topic setting. Can be repeated." + SETTINGS_HELP)
         private Map<String, String> settings = new LinkedHashMap<>();
 
         @Option(names = "--if-not-exists", description = "Do not fail if the topic already exists; leave it unchanged.")
@@ -110,24 +110,24 @@ public final class TopicCommands implements Runnable {
         }
 
         @Override
-        protected void check() {
+        protected void validate() {
             if (replicationFactor != null && replicationFactor < 1) {
-                throw wrongUsage("--replication-factor is " + replicationFactor + ", but must be at least 1");
+                throw usageError("--replication-factor is " + replicationFactor + ", but must be at least 1");
             }
-            if (!assign.isEmpty() && assigned(this, assign).firstKey() != 0) {
-                throw wrongUsage("--assign must start with partition 0");
+            if (!assign.isEmpty() && parseAssignment(this, assign).firstKey() != 0) {
+                throw usageError("--assign must start with partition 0");
             }
         }
 
         @Override
         protected void run(MillraceClient client) {
-            List<List<Integer>> assignment = List.copyOf(assigned(this, assign).values());
-            int copies = replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor;
+            List<List<Integer>> assignment = List.copyOf(parseAssignment(this, assign).values());
+            int replicaCount = replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor;
             int count = partitions != null ? partitions : Math.max(1, assignment.size());
             try {
-                NewTopic wanted = new NewTopic(topic, count, copies, assignment, settings);
+                NewTopic newTopic = new NewTopic(topic, count, replicaCount, assignment, settings);
                 TopicDescription created =
-                        withLeaders(this, client, client.admin().createTopic(wanted, LEADER_WAIT));
+                        awaitLeaders(this, client, client.admin().createTopic(newTopic, LEADER_WAIT));
                 console.print(
                         json
                                 ? Json.line(out -> write(out, created))
@@ -137,7 +137,7 @@ public final class TopicCommands implements Runnable {
                                         + created.replicationFactor() + "\n");
                 console.warn(created.warnings());
             } catch (MillraceException e) {
-                if (!ifNotExists || e.reason() != FailureReason.TOPIC_ALREADY_EXISTS) {
+                if (!ifNotExists || e.errorCode() != ErrorCode.TOPIC_ALREADY_EXISTS) {
                     throw e;
                 }
                 console.err().println("millrace: " + topic + " exists");
@@ -214,11 +214,11 @@ public final class TopicCommands implements Runnable {
                         partition.leaderTerm(),
                         ids(partition.replicas()),
                         ids(partition.inSyncReplicas()),
-                        known(partition.logStartOffset()),
-                        known(partition.highWatermark()),
-                        known(partition.sizeBytes()));
+                        orPlaceholder(partition.logStartOffset()),
+                        orPlaceholder(partition.highWatermark()),
+                        orPlaceholder(partition.sizeBytes()));
             }
-            String settings = told(topic.settings());
+            String settings = formatSettings(topic.configs());
             return topic.name() + " (id " + topic.id() + ", uuid " + topic.uuid() + "), replication factor "
                     + replicationFactor(topic) + "\n"
                     + (settings.isEmpty() ? "" : settings + "\n")
@@ -235,7 +235,7 @@ public final class TopicCommands implements Runnable {
             return max > min ? min + " to " + max : Integer.toString(min);
         }
 
-        private static String known(OptionalLong value) {
+        private static String orPlaceholder(OptionalLong value) {
             return value.isPresent() ? Long.toString(value.getAsLong()) : UNKNOWN;
         }
 
@@ -256,7 +256,7 @@ public final class TopicCommands implements Runnable {
         @Option(
                 names = {"-s", "--config"},
                 paramLabel = "NAME=VALUE",
-                description = "Change a topic setting. Can be repeated." + SETTINGS)
+                description = "Change a topic setting. Can be repeated." + SETTINGS_HELP)
         private Map<String, String> settings = new LinkedHashMap<>();
 
         @Option(
@@ -272,7 +272,7 @@ public final class TopicCommands implements Runnable {
                         "New total number of partitions; it cannot decrease. Adding partitions can change the partition of a key.")
         private @Nullable Integer partitions;
 
-        @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = Assignment.DESCRIPTION)
+        @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = ReplicaAssignmentParser.DESCRIPTION)
         private List<String> assign = List.of();
 
         @Option(names = "--json", description = "Print the topic as JSON.")
@@ -283,35 +283,35 @@ public final class TopicCommands implements Runnable {
         }
 
         @Override
-        protected void check() {
+        protected void validate() {
             if (partitions != null && partitions < 1) {
-                throw wrongUsage("--partitions is " + partitions + ", but must be at least 1");
+                throw usageError("--partitions is " + partitions + ", but must be at least 1");
             }
             if (settings.isEmpty()
                     && reset.isEmpty()
                     && partitions == null
-                    && assigned(this, assign).isEmpty()) {
-                throw wrongUsage("nothing to change: use --config, --reset, --partitions or --assign");
+                    && parseAssignment(this, assign).isEmpty()) {
+                throw usageError("nothing to change: use --config, --reset, --partitions or --assign");
             }
         }
 
         @Override
         protected void run(MillraceClient client) {
-            NavigableMap<Integer, List<Integer>> assignment = assigned(this, assign);
-            int asAssigned = assignment.isEmpty() ? 0 : assignment.lastKey() + 1;
+            NavigableMap<Integer, List<Integer>> assignment = parseAssignment(this, assign);
+            int assignedCount = assignment.isEmpty() ? 0 : assignment.lastKey() + 1;
             TopicChange change = new TopicChange(
                     topic,
                     settings,
                     reset,
-                    partitions == null ? asAssigned : partitions,
+                    partitions == null ? assignedCount : partitions,
                     List.copyOf(assignment.values()));
-            TopicDescription altered = withLeaders(this, client, client.admin().alterTopic(change, LEADER_WAIT));
+            TopicDescription altered = awaitLeaders(this, client, client.admin().alterTopic(change, LEADER_WAIT));
             console.print(
                     json
                             ? Json.line(out -> write(out, altered))
                             : "altered " + topic + ": "
                                     + Text.count(altered.partitions().size(), "partition", "partitions") + ", "
-                                    + told(altered.settings()) + "\n");
+                                    + formatSettings(altered.configs()) + "\n");
             console.warn(altered.warnings());
         }
     }
@@ -364,12 +364,12 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            Deletion.each(
+            Deletion.deleteAll(
                     console,
                     "topic",
                     topics,
                     client.admin()::deleteTopic,
-                    ifExists ? FailureReason.UNKNOWN_TOPIC : null);
+                    ifExists ? ErrorCode.UNKNOWN_TOPIC : null);
         }
     }
 
@@ -377,41 +377,41 @@ public final class TopicCommands implements Runnable {
      * Waits until all partitions have a leader or the elections stall, and reports progress. A stall does not undo the
      * change to the topic.
      */
-    private static TopicDescription withLeaders(ClientCommand command, MillraceClient client, TopicDescription topic) {
+    private static TopicDescription awaitLeaders(ClientCommand command, MillraceClient client, TopicDescription topic) {
         LeaderProgress progress = new LeaderProgress(command.timeout().toNanos(), System.nanoTime());
-        TopicDescription now = topic;
+        TopicDescription current = topic;
         while (true) {
-            int all = now.partitions().size();
-            int withLeader = (int) now.partitions().stream()
+            int all = current.partitions().size();
+            int withLeader = (int) current.partitions().stream()
                     .filter(partition -> partition.leader().isPresent())
                     .count();
-            progress.look(withLeader, all, System.nanoTime())
+            progress.update(withLeader, all, System.nanoTime())
                     .ifPresent(line -> command.console.err().println("millrace: " + line));
             if (withLeader == all) {
-                return now;
+                return current;
             }
             if (progress.isStuck(System.nanoTime())) {
                 command.console.err().println("millrace: timed out waiting for the remaining leaders; see 'millrace cluster status'");
-                return now;
+                return current;
             }
             ClientCommand.pause("interrupted; the topic exists, and its leader elections continue in the background");
-            now = client.admin().listTopics(false).stream()
-                    .filter(one -> one.id() == topic.id())
+            current = client.admin().listTopics(false).stream()
+                    .filter(candidate -> candidate.id() == topic.id())
                     .findFirst()
-                    .orElse(now);
+                    .orElse(current);
         }
     }
 
     /** Parses the {@code --assign} options into broker ids by partition. */
-    private static NavigableMap<Integer, List<Integer>> assigned(ClientCommand command, List<String> given) {
+    private static NavigableMap<Integer, List<Integer>> parseAssignment(ClientCommand command, List<String> values) {
         try {
-            return Assignment.parse(given);
+            return ReplicaAssignmentParser.parse(values);
         } catch (IllegalArgumentException e) {
-            throw command.wrongUsage(String.valueOf(e.getMessage()), e);
+            throw command.usageError(String.valueOf(e.getMessage()), e);
         }
     }
 
-    private static String told(Map<String, String> settings) {
+    private static String formatSettings(Map<String, String> settings) {
         return settings.entrySet().stream()
                 .map(setting -> setting.getKey() + "=" + setting.getValue())
                 .collect(Collectors.joining(", "));
@@ -424,7 +424,7 @@ public final class TopicCommands implements Runnable {
         out.writeStringField("uuid", topic.uuid().toString());
         out.writeNumberField("replicationFactor", topic.replicationFactor());
         out.writeObjectFieldStart("settings");
-        for (Map.Entry<String, String> setting : topic.settings().entrySet()) {
+        for (Map.Entry<String, String> setting : topic.configs().entrySet()) {
             out.writeStringField(setting.getKey(), setting.getValue());
         }
         out.writeEndObject();

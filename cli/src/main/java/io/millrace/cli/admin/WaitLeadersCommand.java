@@ -34,12 +34,12 @@ public final class WaitLeadersCommand extends ClientCommand {
         LeaderProgress progress = new LeaderProgress(timeout().toNanos(), System.nanoTime());
         while (true) {
             List<TopicDescription> all = client.admin().listTopics(true);
-            List<TopicDescription> own =
-                    all.stream().filter(one -> one.name().equals(topic)).toList();
-            if (withLeader(own) == count(own) && allAnswer(client.admin().describeTopic(topic))) {
+            List<TopicDescription> matching =
+                    all.stream().filter(candidate -> candidate.name().equals(topic)).toList();
+            if (withLeader(matching) == count(matching) && allLeadersRespond(client.admin().describeTopic(topic))) {
                 return;
             }
-            progress.look(withLeader(all), count(all), System.nanoTime())
+            progress.update(withLeader(all), count(all), System.nanoTime())
                     .ifPresent(line -> console.err().println("millrace: " + line));
             if (progress.isStuck(System.nanoTime())) {
                 throw new CliException(
@@ -53,7 +53,7 @@ public final class WaitLeadersCommand extends ClientCommand {
      * Returns whether all leaders responded. A leader that was just elected among thousands may be too busy to respond
      * in time.
      */
-    private static boolean allAnswer(TopicDescription topic) {
+    private static boolean allLeadersRespond(TopicDescription topic) {
         return topic.partitions().stream()
                 .allMatch(partition -> partition.highWatermark().isPresent());
     }

@@ -68,21 +68,21 @@ public final class WaitReadyCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         long started = System.nanoTime();
-        List<String> said = new ArrayList<>(targets.stream().map(target -> "").toList());
+        List<String> lastPrinted = new ArrayList<>(targets.stream().map(target -> "").toList());
         while (true) {
             boolean allReady = true;
-            boolean anyGone = false;
+            boolean anyExited = false;
             double seconds = (System.nanoTime() - started) / 1e9;
             for (int i = 0; i < targets.size(); i++) {
                 Target target = targets.get(i);
-                State state = look(target);
-                if (!state.text().equals(said.get(i))) {
-                    said.set(i, state.text());
+                State state = check(target);
+                if (!state.text().equals(lastPrinted.get(i))) {
+                    lastPrinted.set(i, state.text());
                     console.print(String.format(
                             Locale.ROOT, "  %5.1f s  broker %d: %s%n", seconds, target.id(), state.text()));
                 }
                 allReady &= state.ready();
-                anyGone |= state.gone();
+                anyExited |= state.exited();
             }
             if (allReady) {
                 return ExitStatus.OK;
@@ -90,10 +90,10 @@ public final class WaitReadyCommand implements Callable<Integer> {
             if (once) {
                 return ExitStatus.FAILED;
             }
-            if (anyGone || seconds * 1000 > timeout.toMillis()) {
+            if (anyExited || seconds * 1000 > timeout.toMillis()) {
                 console.err()
                         .println("millrace: "
-                                + (anyGone ? "a broker process has exited" : "timed out after " + timeout.toSeconds() + " s waiting for the brokers to become ready"));
+                                + (anyExited ? "a broker process has exited" : "timed out after " + timeout.toSeconds() + " s waiting for the brokers to become ready"));
                 return ExitStatus.FAILED;
             }
             Thread.sleep(POLL_MILLIS);
@@ -104,9 +104,9 @@ public final class WaitReadyCommand implements Callable<Integer> {
     record Target(int id, HostPort http, @Nullable Long pid) {}
 
     /** The result of one readiness check. */
-    private record State(boolean ready, boolean gone, String text) {}
+    private record State(boolean ready, boolean exited, String text) {}
 
-    private static State look(Target target) {
+    private static State check(Target target) {
         Long pid = target.pid();
         if (pid != null && ProcessHandle.of(pid).filter(ProcessHandle::isAlive).isEmpty()) {
             return new State(false, true, "process " + pid + " has exited");
@@ -138,7 +138,7 @@ public final class WaitReadyCommand implements Callable<Integer> {
         }
         List<String> missing = new ArrayList<>();
         try {
-            JSON.readTree(body.readNBytes(BODY_BYTES_MAX)).path("missing").forEach(one -> missing.add(one.asText()));
+            JSON.readTree(body.readNBytes(BODY_BYTES_MAX)).path("missing").forEach(item -> missing.add(item.asText()));
         } catch (JsonProcessingException e) {
             return ""; // The response is not from a Millrace broker.
         }

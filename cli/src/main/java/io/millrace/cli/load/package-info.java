@@ -1,6 +1,6 @@
 /**
  * The load generator and its measurements, shared by {@code millrace bench} and the benchmarks. Start with
- * {@code Load}.
+ * {@code LoadGenerator}.
  */
 @NullMarked
 package io.millrace.cli.load;

@@ -1,6 +1,6 @@
 package io.millrace.cli.records;
 
-import io.millrace.cli.load.Load;
+import io.millrace.cli.load.LoadGenerator;
 import io.millrace.cli.load.Payloads;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
@@ -100,7 +100,7 @@ public final class BenchCommand implements Callable<Integer> {
     private boolean read;
 
     @Option(names = "--follower-read", description = "With --read, allow reading from followers.")
-    private boolean fromReplicas;
+    private boolean followerRead;
 
     @Option(names = "--json", description = "Print the result as JSON.")
     private boolean json;
@@ -115,14 +115,14 @@ public final class BenchCommand implements Callable<Integer> {
         ProducerSettings settings = settings();
         if (read) {
             try (MillraceClient client = connection.client(console)) {
-                new ReadBench(console, topic.name(), fromReplicas, json).run(client);
+                new ReadBench(console, topic.name(), followerRead, json).run(client);
                 return ExitStatus.OK;
             }
         }
         try (MillraceClient client = connection.client(console);
                 Producer producer = client.newProducer(settings)) {
             client.partitions(topic.name()); // an unknown topic fails here, with one clear error
-            Load.Result result = new Load(rate, warmUp, duration).run(target(producer));
+            LoadGenerator.Result result = new LoadGenerator(rate, warmUp, duration).run(target(producer));
             report(result);
             return result.failed() == 0 ? ExitStatus.OK : ExitStatus.FAILED;
         }
@@ -131,7 +131,7 @@ public final class BenchCommand implements Callable<Integer> {
     private ProducerSettings settings() {
         try {
             return compression
-                    .in(ProducerSettings.DEFAULT)
+                    .applyTo(ProducerSettings.DEFAULT)
                     .withBatchBytesMax(batchSize)
                     .withDeliveryTimeout(connection.timeout());
         } catch (IllegalArgumentException e) {
@@ -146,16 +146,16 @@ public final class BenchCommand implements Callable<Integer> {
         }
     }
 
-    private Load.Target target(Producer producer) {
+    private LoadGenerator.Target target(Producer producer) {
         List<Bytes> values =
                 Payloads.random(recordSize).stream().map(Bytes::wrap).toList();
-        return new Load.Target() {
+        return new LoadGenerator.Target() {
             @Override
-            public void send(long number, Load.Acknowledgement acknowledgement) {
+            public void send(long number, LoadGenerator.Acknowledgement acknowledgement) {
                 Bytes value = values.get((int) (number % values.size()));
                 producer.send(
                         ProducerRecord.of(topic.name(), value),
-                        (position, failure) -> acknowledgement.completed(failure));
+                        (metadata, failure) -> acknowledgement.completed(failure));
             }
 
             @Override
@@ -165,7 +165,7 @@ public final class BenchCommand implements Callable<Integer> {
         };
     }
 
-    private void report(Load.Result result) {
+    private void report(LoadGenerator.Result result) {
         double seconds = result.duration().toNanos() / 1e9;
         double perSecond = result.recordsPerSecond();
         double megabytesPerSecond = perSecond * recordSize / 1e6;

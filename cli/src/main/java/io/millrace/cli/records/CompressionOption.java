@@ -13,7 +13,7 @@ final class CompressionOption {
             description = "Batch compression: none, gzip, snappy, lz4, zstd, or auto (chosen by batch size). Default: none.")
     private BatchCompression compression = BatchCompression.NONE;
 
-    ProducerSettings in(ProducerSettings settings) {
+    ProducerSettings applyTo(ProducerSettings settings) {
         return settings.withCompression(compression);
     }
 }

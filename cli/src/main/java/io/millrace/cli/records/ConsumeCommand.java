@@ -132,7 +132,7 @@ public final class ConsumeCommand implements Runnable {
         RecordFormat recordFormat = parseFormat();
         try (MillraceClient client = connection.client(console)) {
             if (group != null) {
-                new GroupPrinter(console, recordFormat, topic.name(), remaining())
+                new GroupConsumeLoop(console, recordFormat, topic.name(), remaining())
                         .run(client, group, untilEnd ? offsetRanges(client) : null);
             } else {
                 new Printer(recordFormat, open(client, start)).run();
@@ -146,19 +146,19 @@ public final class ConsumeCommand implements Runnable {
 
     private StartOffset checkArguments() {
         partitions.stream().filter(number -> number < 0).findFirst().ifPresent(number -> {
-            throw usage("--partition is " + number + ", but must not be negative");
+            throw usageError("--partition is " + number + ", but must not be negative");
         });
         if (maxMessages != null && maxMessages < 0) {
-            throw usage("--max-messages is " + maxMessages + ", but must not be negative");
+            throw usageError("--max-messages is " + maxMessages + ", but must not be negative");
         }
         if (fromBeginning && offset != null) {
-            throw usage("--from-beginning cannot be combined with --offset");
+            throw usageError("--from-beginning cannot be combined with --offset");
         }
         if (fromTimestamp != null && (fromBeginning || offset != null)) {
-            throw usage("--from-timestamp cannot be combined with --from-beginning or --offset");
+            throw usageError("--from-timestamp cannot be combined with --from-beginning or --offset");
         }
         if (group != null && (fromBeginning || offset != null || fromTimestamp != null || !partitions.isEmpty())) {
-            throw usage("--group cannot be combined with --partition, --offset, --from-beginning or --from-timestamp;" + " use 'millrace group reset-offsets' to change where a group starts");
+            throw usageError("--group cannot be combined with --partition, --offset, --from-beginning or --from-timestamp;" + " use 'millrace group reset-offsets' to change where a group starts");
         }
         if (fromTimestamp != null) {
             return startAt(fromTimestamp);
@@ -169,7 +169,7 @@ public final class ConsumeCommand implements Runnable {
         try {
             return StartOffset.parse(offset);
         } catch (IllegalArgumentException e) {
-            throw usage("--offset: " + e.getMessage());
+            throw usageError("--offset: " + e.getMessage());
         }
     }
 
@@ -177,7 +177,7 @@ public final class ConsumeCommand implements Runnable {
         try {
             return StartOffset.atTime(time);
         } catch (IllegalArgumentException e) {
-            throw usage("--from-timestamp: " + e.getMessage());
+            throw usageError("--from-timestamp: " + e.getMessage());
         }
     }
 
@@ -185,37 +185,37 @@ public final class ConsumeCommand implements Runnable {
         try {
             return RecordFormat.parse(format);
         } catch (CliException e) {
-            throw usage(String.valueOf(e.getMessage()));
+            throw usageError(String.valueOf(e.getMessage()));
         }
     }
 
-    private ParameterException usage(String message) {
+    private ParameterException usageError(String message) {
         return new ParameterException(spec.commandLine(), message);
     }
 
-    private List<Tail> open(MillraceClient client, StartOffset start) {
+    private List<PartitionCursor> open(MillraceClient client, StartOffset start) {
         List<Integer> chosen = partitions.isEmpty()
                 ? IntStream.range(0, client.partitions(topic.name())).boxed().toList()
                 : partitions.stream().distinct().toList();
         if (start.isAbsolute() && chosen.size() > 1) {
-            throw usage("--offset " + offset + " applies to a single partition, but " + chosen.size() + " are selected; choose one with --partition");
+            throw usageError("--offset " + offset + " applies to a single partition, but " + chosen.size() + " are selected; choose one with --partition");
         }
         List<PartitionReader> readers = chosen.stream()
                 .map(number -> client.reader(topic.name(), number))
                 .toList();
         List<CompletableFuture<OffsetRange>> ranges =
                 readers.stream().map(PartitionReader::offsets).toList();
-        List<Tail> tails = new ArrayList<>();
+        List<PartitionCursor> cursors = new ArrayList<>();
         for (int i = 0; i < readers.size(); i++) {
             OffsetRange range = await(ranges.get(i));
             long first = start.isTime()
-                    ? await(readers.get(i).offsetAt(start.number())).orElse(range.latest())
-                    : start.in(range);
+                    ? await(readers.get(i).offsetForTimestamp(start.number())).orElse(range.latest())
+                    : start.resolve(range);
             // An offset beyond the end is an error, not an empty result. Fetch it anyway so that the broker reports it.
-            boolean toTheEnd = untilEnd && first <= range.latest();
-            tails.add(new Tail(readers.get(i), first, toTheEnd ? range.latest() : Long.MAX_VALUE));
+            boolean bounded = untilEnd && first <= range.latest();
+            cursors.add(new PartitionCursor(readers.get(i), first, bounded ? range.latest() : Long.MAX_VALUE));
         }
-        return tails;
+        return cursors;
     }
 
     private Map<TopicPartition, OffsetRange> offsetRanges(MillraceClient client) {
@@ -239,12 +239,12 @@ public final class ConsumeCommand implements Runnable {
     }
 
     /** The read position and the end offset of one partition. */
-    private static final class Tail {
+    private static final class PartitionCursor {
         final PartitionReader reader;
         final long endOffset;
         long nextOffset;
 
-        Tail(PartitionReader reader, long nextOffset, long endOffset) {
+        PartitionCursor(PartitionReader reader, long nextOffset, long endOffset) {
             this.reader = reader;
             this.nextOffset = nextOffset;
             this.endOffset = endOffset;
@@ -256,7 +256,7 @@ public final class ConsumeCommand implements Runnable {
     }
 
     /** The result of one fetch. */
-    private record Arrival(Tail tail, @Nullable FetchedRecords fetched, @Nullable Throwable thrown) {}
+    private record FetchResult(PartitionCursor cursor, @Nullable FetchedRecords fetched, @Nullable Throwable thrown) {}
 
     /**
      * The loop that prints fetched records. Each partition has either one fetch in flight or one result queued, which
@@ -264,29 +264,29 @@ public final class ConsumeCommand implements Runnable {
      */
     private final class Printer {
         private final RecordFormat recordFormat;
-        private final List<Tail> tails;
-        private final BlockingQueue<Arrival> arrivals = new LinkedBlockingQueue<>();
+        private final List<PartitionCursor> cursors;
+        private final BlockingQueue<FetchResult> results = new LinkedBlockingQueue<>();
         private final OutputStream out = new BufferedOutputStream(console.out(), OUT_BUFFER_BYTES);
         private long remaining = remaining();
         private int open;
 
-        Printer(RecordFormat recordFormat, List<Tail> tails) {
+        Printer(RecordFormat recordFormat, List<PartitionCursor> cursors) {
             this.recordFormat = recordFormat;
-            this.tails = tails;
+            this.cursors = cursors;
         }
 
         void run() {
             try {
-                tails.stream().filter(tail -> !tail.isDone()).forEach(tail -> {
+                cursors.stream().filter(cursor -> !cursor.isDone()).forEach(cursor -> {
                     open++;
-                    fetch(tail);
+                    fetch(cursor);
                 });
                 while (open > 0 && remaining > 0) {
-                    accept(nextArrival());
+                    accept(nextResult());
                 }
                 out.flush();
             } catch (IOException e) {
-                throw CliException.writing(e);
+                throw CliException.forWriteFailure(e);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new CliException("interrupted");
@@ -294,47 +294,47 @@ public final class ConsumeCommand implements Runnable {
         }
 
         /** Returns the next result. Flushes the output before blocking, so that records appear promptly. */
-        private Arrival nextArrival() throws IOException, InterruptedException {
-            Arrival arrival = arrivals.poll();
-            if (arrival == null) {
+        private FetchResult nextResult() throws IOException, InterruptedException {
+            FetchResult result = results.poll();
+            if (result == null) {
                 out.flush();
-                arrival = arrivals.take();
+                result = results.take();
             }
-            return arrival;
+            return result;
         }
 
-        private void accept(Arrival arrival) throws IOException {
-            Tail tail = arrival.tail();
-            FetchedRecords fetched = arrival.fetched();
+        private void accept(FetchResult result) throws IOException {
+            PartitionCursor cursor = result.cursor();
+            FetchedRecords fetched = result.fetched();
             if (fetched == null) {
                 out.flush();
-                throw failure(arrival);
+                throw failure(result);
             }
-            tail.nextOffset = fetched.nextOffset();
-            if (tail.isDone()) {
+            cursor.nextOffset = fetched.nextOffset();
+            if (cursor.isDone()) {
                 open--;
             } else {
-                fetch(tail);
+                fetch(cursor);
             }
             for (StoredRecord record : fetched.records()) {
-                if (remaining == 0 || record.offset() >= tail.endOffset) {
+                if (remaining == 0 || record.offset() >= cursor.endOffset) {
                     return;
                 }
-                recordFormat.write(out, topic.name(), tail.reader.partition().partition(), record);
+                recordFormat.write(out, topic.name(), cursor.reader.partition().partition(), record);
                 remaining--;
             }
         }
 
         @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes are queued.
-        private void fetch(Tail tail) {
-            tail.reader
-                    .fetch(tail.nextOffset, FETCH)
-                    .whenComplete((fetched, thrown) -> arrivals.add(new Arrival(tail, fetched, thrown)));
+        private void fetch(PartitionCursor cursor) {
+            cursor.reader
+                    .fetch(cursor.nextOffset, FETCH)
+                    .whenComplete((fetched, thrown) -> results.add(new FetchResult(cursor, fetched, thrown)));
         }
 
-        private RuntimeException failure(Arrival arrival) {
+        private RuntimeException failure(FetchResult result) {
             Throwable cause =
-                    arrival.thrown() instanceof CompletionException wrapper ? wrapper.getCause() : arrival.thrown();
+                    result.thrown() instanceof CompletionException wrapper ? wrapper.getCause() : result.thrown();
             return cause instanceof RuntimeException failure ? failure : new IllegalStateException(cause);
         }
     }

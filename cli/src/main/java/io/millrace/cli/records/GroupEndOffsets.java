@@ -2,7 +2,7 @@ package io.millrace.cli.records;
 
 import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.GroupDescription;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
@@ -44,7 +44,7 @@ final class GroupEndOffsets {
 
     /** Whether the record was written before the command started. */
     boolean includes(ConsumerRecord record) {
-        return record.offset() < unfinished.getOrDefault(record.partition(), 0L);
+        return record.offset() < unfinished.getOrDefault(record.topicPartition(), 0L);
     }
 
     /** Pauses finished partitions and returns whether to stop. All polled records must be committed or excluded. */
@@ -74,7 +74,7 @@ final class GroupEndOffsets {
         try {
             description = admin.describeGroup(group);
         } catch (MillraceException e) {
-            if (e.reason() == FailureReason.UNKNOWN_GROUP) {
+            if (e.errorCode() == ErrorCode.UNKNOWN_GROUP) {
                 return false; // The first heartbeat has not created the group yet.
             }
             throw e;

@@ -1,7 +1,7 @@
 package io.millrace.cli.records;
 
-import io.millrace.cli.support.Advice;
-import io.millrace.cli.support.AtInterrupt;
+import io.millrace.cli.support.ErrorFormatter;
+import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
@@ -52,10 +52,10 @@ import picocli.CommandLine.Spec;
         })
 public final class ProduceCommand implements Callable<Integer> {
     private static final int LINE_BYTES_MAX = 16 * 1024 * 1024;
-    private static final int LINES_BETWEEN_LOOKS = 256;
+    private static final int PROGRESS_CHECK_LINES = 256;
     private static final long PROGRESS_NANOS = 500_000_000L;
     /** How long a shutdown waits for the lines that were already read. */
-    private static final Duration LEAVING = Duration.ofSeconds(10);
+    private static final Duration SHUTDOWN_TIMEOUT = Duration.ofSeconds(10);
 
     private final Console console;
 
@@ -101,7 +101,7 @@ public final class ProduceCommand implements Callable<Integer> {
 
     private final AtomicReference<@Nullable LineFailure> firstFailure = new AtomicReference<>();
     /** Completes at the end of the input, or when a line has failed. */
-    private final CompletableFuture<@Nullable Void> sending = new CompletableFuture<>();
+    private final CompletableFuture<@Nullable Void> sendingDone = new CompletableFuture<>();
 
     private @Nullable CliException badInput;
     private volatile boolean stopping;
@@ -125,13 +125,13 @@ public final class ProduceCommand implements Callable<Integer> {
         try (MillraceClient client = connection.client(console);
                 InputStream in = open();
                 Producer producer = client.newProducer(compression
-                        .in(ProducerSettings.DEFAULT)
-                        .withStopAtFailure(true)
+                        .applyTo(ProducerSettings.DEFAULT)
+                        .withStopOnFailure(true)
                         .withDeliveryTimeout(connection.timeout())
                         .withBlockMax(connection.timeout()))) {
             var unused =
                     client.partitions(topic.name()); // fail on an unknown topic even if the input is empty
-            AtInterrupt.run(() -> end(producer), () -> {
+            ShutdownHooks.run(() -> onShutdown(producer), () -> {
                 try {
                     sendUntilFailure(new LineReader(in, LINE_BYTES_MAX), separator, producer);
                 } catch (CliException e) {
@@ -146,10 +146,10 @@ public final class ProduceCommand implements Callable<Integer> {
     }
 
     /** Handles SIGINT or SIGTERM. Stops reading, delivers the lines that were already read, and prints the summary. */
-    private void end(Producer producer) {
+    private void onShutdown(Producer producer) {
         stopping = true;
-        boolean unused = producer.close(LEAVING);
-        unused = producer.close(LEAVING); // a blocked send may have obtained buffer space during the first close
+        boolean unused = producer.close(SHUTDOWN_TIMEOUT);
+        unused = producer.close(SHUTDOWN_TIMEOUT); // a blocked send may have obtained buffer space during the first close
         summarizeOnce(producer.stats());
     }
 
@@ -199,16 +199,16 @@ public final class ProduceCommand implements Callable<Integer> {
                 () -> {
                     try {
                         sendAll(lines, separator, producer);
-                        sending.complete(null);
+                        sendingDone.complete(null);
                     } catch (RuntimeException | Error e) {
-                        sending.completeExceptionally(e);
+                        sendingDone.completeExceptionally(e);
                     }
                 },
                 "input");
         reader.setDaemon(true);
         reader.start();
         try {
-            sending.join();
+            sendingDone.join();
         } catch (CompletionException e) {
             if (e.getCause() instanceof CliException badLine) {
                 throw badLine;
@@ -222,7 +222,7 @@ public final class ProduceCommand implements Callable<Integer> {
             linesRead = lines.lineNumber();
             ProducerRecord record = record(line, separator, lines.lineNumber());
             send(record, lines.lineNumber(), producer);
-            if (lines.lineNumber() % LINES_BETWEEN_LOOKS == 0) {
+            if (lines.lineNumber() % PROGRESS_CHECK_LINES == 0) {
                 showProgress(producer);
             }
         }
@@ -232,8 +232,8 @@ public final class ProduceCommand implements Callable<Integer> {
         try {
             return lines.next();
         } catch (IOException e) {
-            String what = file == null ? "stdin" : file;
-            throw new CliException("cannot read " + what + " after line " + lines.lineNumber() + ": " + e.getMessage());
+            String source = file == null ? "stdin" : file;
+            throw new CliException("cannot read " + source + " after line " + lines.lineNumber() + ": " + e.getMessage());
         }
     }
 
@@ -249,17 +249,17 @@ public final class ProduceCommand implements Callable<Integer> {
             value = line.slice(at + separator.length, line.size());
         }
         ProducerRecord record = ProducerRecord.of(topic.name(), key, value);
-        return partition == null ? record : record.toPartition(partition);
+        return partition == null ? record : record.withPartition(partition);
     }
 
     @SuppressWarnings("FutureReturnValueIgnored") // Failures are recorded here, and the producer counts successes.
     private void send(ProducerRecord record, long lineNumber, Producer producer) {
-        producer.send(record).whenComplete((position, thrown) -> {
+        producer.send(record).whenComplete((metadata, thrown) -> {
             if (thrown != null) {
                 Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
                 if (cause instanceof MillraceException failure) {
                     firstFailure.compareAndSet(null, new LineFailure(lineNumber, failure));
-                    sending.complete(null);
+                    sendingDone.complete(null);
                 }
             }
         });
@@ -301,13 +301,13 @@ public final class ProduceCommand implements Callable<Integer> {
                 out.writeEndObject();
             }));
         } else {
-            boolean overProgress = shownNanos != startedNanos;
-            console.err().println((overProgress ? "\r" : "") + text(stats, System.nanoTime()));
+            boolean overwritesProgress = shownNanos != startedNanos;
+            console.err().println((overwritesProgress ? "\r" : "") + text(stats, System.nanoTime()));
         }
         if (failure != null) {
             console.err()
                     .println("millrace: line " + failure.lineNumber() + " was not acknowledged: "
-                            + Advice.describe(failure.failure()));
+                            + ErrorFormatter.describe(failure.failure()));
         }
         if (stopping) {
             console.err().println("millrace: interrupted after line " + linesRead);

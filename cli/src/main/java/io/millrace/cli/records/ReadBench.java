@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * A benchmark that reads a topic from its earliest offsets to the end offsets at startup, and reports the throughput.
  */
 final class ReadBench {
-    private static final Duration POLL = Duration.ofSeconds(1);
+    private static final Duration POLL_TIMEOUT = Duration.ofSeconds(1);
 
     private final Console console;
     private final String topic;
@@ -28,10 +28,10 @@ final class ReadBench {
     private long records;
     private long bytes;
 
-    ReadBench(Console console, String topic, boolean anyReplica, boolean json) {
+    ReadBench(Console console, String topic, boolean followerRead, boolean json) {
         this.console = console;
         this.topic = topic;
-        this.settings = ConsumerSettings.DEFAULT.withPollRecordsMax(10_000).withAnyReplica(anyReplica);
+        this.settings = ConsumerSettings.DEFAULT.withPollRecordsMax(10_000).withFollowerRead(followerRead);
         this.json = json;
     }
 
@@ -49,7 +49,7 @@ final class ReadBench {
             long startNanos = System.nanoTime();
             consumer.assign(partitions);
             while (!isAtEnd(consumer, ends)) {
-                consumer.poll(POLL).forEach(this::count);
+                consumer.poll(POLL_TIMEOUT).forEach(this::count);
             }
             report((System.nanoTime() - startNanos) / 1e9);
         }

@@ -72,7 +72,7 @@ record StartOffset(From from, long number) {
     /**
      * Resolves the offset within the given range. An absolute offset is not clamped, so that the broker can reject it.
      */
-    long in(OffsetRange range) {
+    long resolve(OffsetRange range) {
         return switch (from) {
             case OFFSET -> number;
             case EARLIEST -> range.earliest();

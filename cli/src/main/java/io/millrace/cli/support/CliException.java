@@ -17,11 +17,11 @@ public final class CliException extends RuntimeException {
     }
 
     /** Wraps a failed write to stdout. A closed pipe, as with {@code | head}, does not count as an error. */
-    public static CliException writing(IOException e) {
+    public static CliException forWriteFailure(IOException e) {
         String message = String.valueOf(e.getMessage());
         String lower = message.toLowerCase(Locale.ROOT);
-        boolean readerLeft = lower.contains("broken pipe") || lower.contains("stream closed");
-        return new CliException("cannot write to stdout: " + message, readerLeft);
+        boolean pipeClosed = lower.contains("broken pipe") || lower.contains("stream closed");
+        return new CliException("cannot write to stdout: " + message, pipeClosed);
     }
 
     public boolean isQuiet() {

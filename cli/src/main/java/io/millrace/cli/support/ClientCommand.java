@@ -9,7 +9,7 @@ import picocli.CommandLine.Spec;
 
 /** The base class of commands that call the cluster. Arguments are validated before connecting. */
 public abstract class ClientCommand implements Runnable {
-    private static final Duration LOOK_EVERY = Duration.ofMillis(500);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
     public final Console console;
 
@@ -26,7 +26,7 @@ public abstract class ClientCommand implements Runnable {
 
     @Override
     public final void run() {
-        check();
+        validate();
         try (MillraceClient client = connection.client(console)) {
             run(client);
         }
@@ -37,7 +37,7 @@ public abstract class ClientCommand implements Runnable {
      *
      * @throws ParameterException if they are invalid or inconsistent
      */
-    protected void check() {}
+    protected void validate() {}
 
     protected abstract void run(MillraceClient client);
 
@@ -46,11 +46,11 @@ public abstract class ClientCommand implements Runnable {
         return connection.timeout();
     }
 
-    public final ParameterException wrongUsage(String problem) {
+    public final ParameterException usageError(String problem) {
         return new ParameterException(spec.commandLine(), problem);
     }
 
-    public final ParameterException wrongUsage(String problem, Throwable cause) {
+    public final ParameterException usageError(String problem, Throwable cause) {
         return new ParameterException(spec.commandLine(), problem, cause);
     }
 
@@ -61,7 +61,7 @@ public abstract class ClientCommand implements Runnable {
      */
     public static void pause(String interrupted) {
         try {
-            Thread.sleep(LOOK_EVERY.toMillis());
+            Thread.sleep(POLL_INTERVAL.toMillis());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(interrupted);

@@ -14,10 +14,10 @@ import picocli.CommandLine.TypeConversionException;
 
 /** The options of every command that connects to a cluster. */
 public final class ConnectionOptions {
-    private static final String VARIABLE = "MILLRACE_BOOTSTRAP";
+    private static final String BOOTSTRAP_VARIABLE = "MILLRACE_BOOTSTRAP";
     private static final String DEFAULT_BOOTSTRAP = "localhost:9092";
     /** How long to wait for a cluster that may still be starting before reporting the address as unreachable. */
-    private static final Duration FIRST_CONTACT = Duration.ofSeconds(3);
+    private static final Duration FIRST_CONTACT_TIMEOUT = Duration.ofSeconds(3);
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec(Spec.Target.MIXEE)
@@ -48,18 +48,18 @@ public final class ConnectionOptions {
         return MillraceClient.builder()
                 .bootstrap(addresses(console))
                 .timeout(timeout)
-                .firstContactTimeout(timeout.compareTo(FIRST_CONTACT) < 0 ? timeout : FIRST_CONTACT)
+                .firstContactTimeout(timeout.compareTo(FIRST_CONTACT_TIMEOUT) < 0 ? timeout : FIRST_CONTACT_TIMEOUT)
                 .build();
     }
 
     private List<HostPort> addresses(Console console) {
-        String variable = console.environment().getOrDefault(VARIABLE, "");
+        String variable = console.environment().getOrDefault(BOOTSTRAP_VARIABLE, "");
         String chosen = bootstrap != null ? bootstrap : variable.isBlank() ? DEFAULT_BOOTSTRAP : variable;
         try {
             return HostPort.parseList(chosen);
         } catch (IllegalArgumentException e) {
-            String where = bootstrap != null ? "--bootstrap-server" : "$" + VARIABLE;
-            throw new ParameterException(command.commandLine(), where + ": " + e.getMessage(), e);
+            String source = bootstrap != null ? "--bootstrap-server" : "$" + BOOTSTRAP_VARIABLE;
+            throw new ParameterException(command.commandLine(), source + ": " + e.getMessage(), e);
         }
     }
 

@@ -44,7 +44,7 @@ public record Console(
         try {
             out.write(text.getBytes(StandardCharsets.UTF_8));
         } catch (IOException e) {
-            throw CliException.writing(e);
+            throw CliException.forWriteFailure(e);
         }
     }
 

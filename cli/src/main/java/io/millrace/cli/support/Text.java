@@ -13,7 +13,7 @@ public final class Text {
     }
 
     /** Formats a ratio as a percentage, where 1 is 100 %. */
-    public static String percent(double part) {
-        return Math.round(100 * part) + " %";
+    public static String percent(double ratio) {
+        return Math.round(100 * ratio) + " %";
     }
 }

@@ -16,11 +16,11 @@ public final class TopicArgument {
 
     @Parameters(paramLabel = "TOPIC", description = "Name of an existing topic.")
     @SuppressWarnings("UnusedMethod") // Called by picocli.
-    private void setName(String given) {
-        TopicName.problemWith(given).ifPresent(problem -> {
+    private void setName(String value) {
+        TopicName.validationError(value).ifPresent(problem -> {
             throw new ParameterException(command.commandLine(), problem);
         });
-        name = given;
+        name = value;
     }
 
     /** Returns the validated topic name. */

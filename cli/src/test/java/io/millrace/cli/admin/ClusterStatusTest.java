@@ -13,14 +13,14 @@ import org.junit.jupiter.api.Test;
 class ClusterStatusTest {
     /** Returns a problem as a broker reports it, with the total count and at most 100 affected resources. */
     private static Problem problem(String name, int from, int count) {
-        List<Affected> named = IntStream.range(from, from + Math.min(100, count))
+        List<Affected> listed = IntStream.range(from, from + Math.min(100, count))
                 .mapToObj(i -> new Affected("orders-" + i, "", Instant.EPOCH.plusSeconds(from)))
                 .toList();
-        return new Problem(name, Status.WARNING, count, Instant.EPOCH, "wait", named);
+        return new Problem(name, Status.WARNING, count, Instant.EPOCH, "wait", listed);
     }
 
-    private static int count(Problem... seen) {
-        return ClusterStatus.merged(List.of(seen)).get(0).count();
+    private static int count(Problem... reports) {
+        return ClusterStatus.merged(List.of(reports)).get(0).count();
     }
 
     @Test

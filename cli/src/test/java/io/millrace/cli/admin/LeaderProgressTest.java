@@ -16,11 +16,11 @@ class LeaderProgressTest {
 
     @Test
     void progressIsReportedEveryTwoSeconds() {
-        assertThat(progress.look(12, 6_000, after(0))).contains("12 of 6,000 partitions have a leader");
-        assertThat(progress.look(900, 6_000, after(1_999))).isEmpty();
-        assertThat(progress.look(901, 6_000, after(2_000))).contains("901 of 6,000 partitions have a leader");
-        assertThat(progress.look(1_300, 6_000, after(3_000))).isEmpty();
-        assertThat(progress.look(6_000, 6_000, after(9_000)))
+        assertThat(progress.update(12, 6_000, after(0))).contains("12 of 6,000 partitions have a leader");
+        assertThat(progress.update(900, 6_000, after(1_999))).isEmpty();
+        assertThat(progress.update(901, 6_000, after(2_000))).contains("901 of 6,000 partitions have a leader");
+        assertThat(progress.update(1_300, 6_000, after(3_000))).isEmpty();
+        assertThat(progress.update(6_000, 6_000, after(9_000)))
                 .as("all partitions have a leader")
                 .isEmpty();
     }
@@ -28,16 +28,16 @@ class LeaderProgressTest {
     @Test
     void isNotStuckWhileTheLeaderCountGrows() {
         for (int second = 0; second <= 300; second += 29) {
-            var unused = progress.look(second, 6_000, after(1_000L * second));
+            var unused = progress.update(second, 6_000, after(1_000L * second));
             assertThat(progress.isStuck(after(1_000L * second + 28_999))).isFalse();
         }
     }
 
     @Test
     void flappingLeadersDoNotCountAsProgress() {
-        var unused = progress.look(5, 10, after(1_000));
-        unused = progress.look(3, 10, after(11_000));
-        unused = progress.look(5, 10, after(21_000));
+        var unused = progress.update(5, 10, after(1_000));
+        unused = progress.update(3, 10, after(11_000));
+        unused = progress.update(5, 10, after(21_000));
         assertThat(progress.isStuck(after(30_999))).isFalse();
         assertThat(progress.isStuck(after(31_000))).isTrue();
     }

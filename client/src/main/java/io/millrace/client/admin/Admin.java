@@ -54,7 +54,7 @@ public interface Admin {
      *     TOPIC_ALREADY_EXISTS, INVALID_REQUEST for invalid settings, or a common error
      */
     default TopicDescription createTopic(String name, int partitions, int replicationFactor, Map<String, String> settings) {
-        return createTopic(new NewTopic(name, partitions, replicationFactor).withSettings(settings));
+        return createTopic(new NewTopic(name, partitions, replicationFactor).withConfigs(settings));
     }
 
     /**
@@ -179,7 +179,7 @@ public interface Admin {
      * @return the planned transfers
      * @throws MillraceException CONTROLLER_UNAVAILABLE, also while a fault suspends leader balancing, or a common error
      */
-    LeaderPlan rebalanceLeaders(boolean dryRun);
+    LeaderRebalancePlan rebalanceLeaders(boolean dryRun);
 
     /**
      * Balances replicas across brokers in proportion to their capacity. Returns when balancing has started. It
@@ -190,7 +190,7 @@ public interface Admin {
      * @throws MillraceException CONTROLLER_UNAVAILABLE, also while a fault suspends replica balancing, or a common
      *     error
      */
-    ReplicaPlan rebalanceReplicas(boolean dryRun);
+    ReplicaRebalancePlan rebalanceReplicas(boolean dryRun);
 
     /**
      * Stops {@link #rebalanceReplicas} and cancels its reassignments that are in progress.
@@ -233,7 +233,7 @@ public interface Admin {
      * @return the planned reassignments
      * @throws MillraceException UNKNOWN_BROKER, REASSIGNMENT_REFUSED, or a common error
      */
-    MovePlan drainBroker(int broker, boolean dryRun);
+    ReassignmentPlan drainBroker(int broker, boolean dryRun);
 
     /**
      * Makes a drained broker eligible for replicas again. Replicas that were already reassigned do not return.
@@ -281,7 +281,7 @@ public interface Admin {
     List<Integer> removeVoter(int brokerId);
 
     /**
-     * Changes dynamic broker settings at runtime. {@link BrokerConfig.Setting#live} shows which settings are dynamic.
+     * Changes dynamic broker settings at runtime. {@link BrokerConfig.Setting#dynamic} shows which settings are dynamic.
      *
      * @param broker the broker's id, or empty for the cluster-wide defaults, which apply to brokers without their own
      *     override
@@ -313,7 +313,7 @@ public interface Admin {
      * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNKNOWN_BROKER, REASSIGNMENT_REFUSED, or a common
      *     error
      */
-    default MovePlan reassignPartitions(Map<TopicPartition, List<Integer>> destinations, boolean dryRun) {
+    default ReassignmentPlan reassignPartitions(Map<TopicPartition, List<Integer>> destinations, boolean dryRun) {
         return reassignPartitions(destinations, dryRun, false);
     }
 
@@ -329,7 +329,7 @@ public interface Admin {
      * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNKNOWN_BROKER, REASSIGNMENT_REFUSED (also if a
      *     partition is being reassigned and {@code replace} is false), or a common error
      */
-    MovePlan reassignPartitions(Map<TopicPartition, List<Integer>> destinations, boolean dryRun, boolean replace);
+    ReassignmentPlan reassignPartitions(Map<TopicPartition, List<Integer>> destinations, boolean dryRun, boolean replace);
 
     /**
      * Changes the number of replicas of every partition of a topic. The cluster chooses the brokers. Otherwise like
@@ -343,7 +343,7 @@ public interface Admin {
      * @throws MillraceException UNKNOWN_TOPIC, REASSIGNMENT_REFUSED, INVALID_REPLICATION_FACTOR if there are too few
      *     brokers, or a common error
      */
-    MovePlan setReplicationFactor(String topic, int replicationFactor, boolean dryRun, boolean replace);
+    ReassignmentPlan setReplicationFactor(String topic, int replicationFactor, boolean dryRun, boolean replace);
 
     /**
      * Lists the reassignments in progress.

@@ -14,7 +14,7 @@ import java.util.OptionalInt;
  * @param overrides the dynamic overrides known to this broker, by broker id; the empty key holds the cluster-wide
  *     overrides, which apply to brokers without their own
  */
-public record BrokerConfig(int broker, List<Setting> settings, Map<OptionalInt, NavigableMap<String, String>> given) {
+public record BrokerConfig(int brokerId, List<Setting> settings, Map<OptionalInt, NavigableMap<String, String>> overrides) {
     /**
      * Creates a configuration from copies of the given collections.
      *
@@ -24,7 +24,7 @@ public record BrokerConfig(int broker, List<Setting> settings, Map<OptionalInt, 
      */
     public BrokerConfig {
         settings = List.copyOf(settings);
-        given = new LinkedHashMap<>(given);
+        overrides = new LinkedHashMap<>(overrides);
     }
 
     /**
@@ -38,5 +38,5 @@ public record BrokerConfig(int broker, List<Setting> settings, Map<OptionalInt, 
      *     override; empty for a default
      * @param dynamic whether the setting can be changed while the broker is running
      */
-    public record Setting(String key, String value, String origin, String location, boolean live) {}
+    public record Setting(String key, String value, String source, String location, boolean dynamic) {}
 }

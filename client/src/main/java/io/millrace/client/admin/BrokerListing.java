@@ -19,13 +19,13 @@ import java.util.Optional;
  */
 public record BrokerListing(
         int id,
-        HostPort client,
+        HostPort address,
         boolean alive,
         boolean draining,
         Optional<String> rack,
         int replicas,
         int leaders,
-        int moving,
-        boolean votesOnMetadata,
+        int reassigning,
+        boolean metadataVoter,
         String blockedReason) {
 }

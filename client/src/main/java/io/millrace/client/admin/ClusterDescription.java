@@ -31,5 +31,5 @@ public record ClusterDescription(String clusterId, OptionalInt controllerId, Lis
      * @param httpAddress the address of its HTTP management API, as {@code host:port}
      * @param alive whether the responding broker can reach it
      */
-    public record BrokerDescription(int id, HostPort client, String http, boolean alive) {}
+    public record BrokerDescription(int id, HostPort address, String httpAddress, boolean alive) {}
 }

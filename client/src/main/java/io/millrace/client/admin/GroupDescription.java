@@ -16,12 +16,12 @@ import java.util.OptionalLong;
  * @param partitions the partitions that the group reads or has committed offsets for
  */
 public record GroupDescription(
-        String group,
+        String groupId,
         String state,
         long epoch,
         String assignor,
         List<MemberDescription> members,
-        List<PartitionOfGroup> partitions) {
+        List<PartitionProgress> partitions) {
     
 
     /**
@@ -40,7 +40,7 @@ public record GroupDescription(
             String rack,
             List<TopicPartition> assignment,
             List<TopicPartition> revoking,
-            boolean away) {}
+            boolean disconnected) {}
 
     /**
      * A group's progress in a partition that it reads or has read. Immutable.
@@ -53,12 +53,12 @@ public record GroupDescription(
      *     respond
      * @param lag the number of records left to read; empty if unknown
      */
-    public record PartitionOfGroup(
+    public record PartitionProgress(
             TopicPartition partition,
             Optional<String> memberId,
-            OptionalLong committed,
+            OptionalLong committedOffset,
             String metadata,
-            OptionalLong latest,
+            OptionalLong endOffset,
             OptionalLong lag) {}
 
     public GroupDescription {

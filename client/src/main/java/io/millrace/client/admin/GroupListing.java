@@ -7,4 +7,4 @@ package io.millrace.client.admin;
  * @param state EMPTY, REBALANCING or STABLE
  * @param members the number of members
  */
-public record GroupListing(String group, String state, int members) {}
+public record GroupListing(String groupId, String state, int members) {}

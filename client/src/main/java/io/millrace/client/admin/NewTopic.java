@@ -19,7 +19,7 @@ public record NewTopic(
         int partitions,
         int replicationFactor,
         List<List<Integer>> assignment,
-        Map<String, String> settings) {
+        Map<String, String> configs) {
     /**
      * Creates a topic specification from copies of the given collections.
      *
@@ -31,7 +31,7 @@ public record NewTopic(
      */
     public NewTopic {
         assignment = assignment.stream().map(List::copyOf).toList();
-        settings = Map.copyOf(settings);
+        configs = Map.copyOf(configs);
     }
 
     /**
@@ -61,7 +61,7 @@ public record NewTopic(
      * @param newConfigs the topic configuration by name, which replaces the current one
      * @return the modified copy
      */
-    public NewTopic withSettings(Map<String, String> others) {
-        return new NewTopic(name, partitions, replicationFactor, assignment, others);
+    public NewTopic withConfigs(Map<String, String> newConfigs) {
+        return new NewTopic(name, partitions, replicationFactor, assignment, newConfigs);
     }
 }

@@ -13,7 +13,7 @@ import java.util.List;
  * @param blockedReason a human-readable reason why the reassignment is not progressing; empty if no obstacle is known
  */
 public record PartitionReassignment(
-        TopicPartition partition, List<Integer> replicas, List<Integer> target, Cause cause, String blockedReason) {
+        TopicPartition partition, List<Integer> replicas, List<Integer> targetReplicas, Cause cause, String blockedReason) {
     /**
      * Creates a reassignment from copies of the given lists.
      *
@@ -25,7 +25,7 @@ public record PartitionReassignment(
      */
     public PartitionReassignment {
         replicas = List.copyOf(replicas);
-        target = List.copyOf(target);
+        targetReplicas = List.copyOf(targetReplicas);
     }
 
     /** What started a reassignment. */

@@ -16,7 +16,7 @@ import java.util.Map;
  *     chooses
  */
 public record TopicChange(
-        String name, Map<String, String> settings, List<String> reset, int partitions, List<List<Integer>> assignment) {
+        String name, Map<String, String> configs, List<String> resetConfigs, int partitions, List<List<Integer>> assignment) {
     /**
      * Creates a change from copies of the given collections.
      *
@@ -27,8 +27,8 @@ public record TopicChange(
      * @param assignment the broker ids for each added partition, with the preferred leader first
      */
     public TopicChange {
-        settings = Map.copyOf(settings);
-        reset = List.copyOf(reset);
+        configs = Map.copyOf(configs);
+        resetConfigs = List.copyOf(resetConfigs);
         assignment = assignment.stream().map(List::copyOf).toList();
     }
 
@@ -40,7 +40,7 @@ public record TopicChange(
      * @param resetConfigs the names of the configuration entries to reset to their defaults
      * @param partitions the new total number of partitions; 0 keeps the current number
      */
-    public TopicChange(String name, Map<String, String> settings, List<String> reset, int partitions) {
-        this(name, settings, reset, partitions, List.of());
+    public TopicChange(String name, Map<String, String> configs, List<String> resetConfigs, int partitions) {
+        this(name, configs, resetConfigs, partitions, List.of());
     }
 }

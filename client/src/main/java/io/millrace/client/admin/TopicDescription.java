@@ -26,7 +26,7 @@ public record TopicDescription(
         long id,
         UUID uuid,
         int replicationFactor,
-        SortedMap<String, String> settings,
+        SortedMap<String, String> configs,
         List<PartitionDescription> partitions,
         List<String> warnings) {
     /**
@@ -41,7 +41,7 @@ public record TopicDescription(
      * @param warnings human-readable warnings
      */
     public TopicDescription {
-        settings = Collections.unmodifiableSortedMap(new TreeMap<>(settings));
+        configs = Collections.unmodifiableSortedMap(new TreeMap<>(configs));
         partitions = List.copyOf(partitions);
         warnings = List.copyOf(warnings);
     }

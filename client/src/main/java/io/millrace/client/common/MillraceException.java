@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * and machine-readable details, and indicates whether the request may have been applied anyway.
  */
 public final class MillraceException extends RuntimeException {
-    private final FailureReason reason;
+    private final ErrorCode errorCode;
     private final Map<String, String> metadata;
     private final boolean outcomeUnknown;
     private final @Nullable Duration retryDelay;
@@ -18,18 +18,18 @@ public final class MillraceException extends RuntimeException {
     /**
      * Creates an exception without a cause. The reason determines whether the outcome is unknown.
      *
-     * @param reason the error code
+     * @param errorCode the error code
      * @param message a description for people
      * @param metadata details of the error, by name; copied
      */
-    public MillraceException(FailureReason reason, String message, Map<String, String> metadata) {
-        this(reason, message, metadata, reason.isOutcomeUnknown(), null, null);
+    public MillraceException(ErrorCode errorCode, String message, Map<String, String> metadata) {
+        this(errorCode, message, metadata, errorCode.isOutcomeUnknown(), null, null);
     }
 
     /**
      * Creates an exception.
      *
-     * @param reason the error code
+     * @param errorCode the error code
      * @param message a description for people
      * @param metadata details of the error, by name; copied
      * @param outcomeUnknown whether the request may have been applied
@@ -37,14 +37,14 @@ public final class MillraceException extends RuntimeException {
      * @param cause the cause, or null
      */
     public MillraceException(
-            FailureReason reason,
+            ErrorCode errorCode,
             String message,
             Map<String, String> metadata,
             boolean outcomeUnknown,
             @Nullable Duration retryDelay,
             @Nullable Throwable cause) {
         super(message, cause);
-        this.reason = reason;
+        this.errorCode = errorCode;
         this.metadata = Map.copyOf(metadata);
         this.outcomeUnknown = outcomeUnknown;
         this.retryDelay = retryDelay;
@@ -55,8 +55,8 @@ public final class MillraceException extends RuntimeException {
      *
      * @return the error code
      */
-    public FailureReason reason() {
-        return reason;
+    public ErrorCode errorCode() {
+        return errorCode;
     }
 
     /**
@@ -75,7 +75,7 @@ public final class MillraceException extends RuntimeException {
      * @return true if the error is transient
      */
     public boolean isRetriable() {
-        return reason.isRetriable();
+        return errorCode.isRetriable();
     }
 
     /**

@@ -14,5 +14,5 @@ public interface CommitCallback {
      * @param offsets the offsets that were to be committed
      * @param exception the error, or null if all offsets were committed
      */
-    void completed(Map<TopicPartition, OffsetAndMetadata> offsets, @Nullable MillraceException failure);
+    void onComplete(Map<TopicPartition, OffsetAndMetadata> offsets, @Nullable MillraceException exception);
 }

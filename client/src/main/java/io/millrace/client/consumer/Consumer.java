@@ -49,7 +49,7 @@ public interface Consumer extends AutoCloseable {
 
     /**
      * Replaces the set of partitions that this consumer reads. Partitions that stay keep their position. New ones start
-     * according to {@link ConsumerSettings#reset}, unless the application calls {@link #seek}.
+     * according to {@link ConsumerSettings#autoOffsetReset}, unless the application calls {@link #seek}.
      *
      * @param partitions the partitions to read; may be empty
      * @throws IllegalStateException if the consumer has a subscription
@@ -94,7 +94,7 @@ public interface Consumer extends AutoCloseable {
     /**
      * Subscribes to topics as a member of the consumer group, which assigns each partition to one member. The consumer
      * joins in the background. Partitions are assigned and revoked during {@link #poll} or {@link #forEach}. They start
-     * at the group's committed offset or, without one, according to {@link ConsumerSettings#reset}. A topic that does
+     * at the group's committed offset or, without one, according to {@link ConsumerSettings#autoOffsetReset}. A topic that does
      * not exist yet is read once it is created.
      *
      * <p>Another call replaces the subscription, without interrupting the topics that stay. If the coordinator rejects
@@ -259,7 +259,7 @@ public interface Consumer extends AutoCloseable {
      * @param timeout the maximum time to wait for the first record
      * @return an unmodifiable list of at most {@link ConsumerSettings#pollRecordsMax} records; empty after the timeout
      *     or a {@link #wakeup}
-     * @throws MillraceException for a permanent error, such as OFFSET_OUT_OF_RANGE with {@link ResetPolicy#ERROR},
+     * @throws MillraceException for a permanent error, such as OFFSET_OUT_OF_RANGE with {@link OffsetResetStrategy#NONE},
      *     CORRUPT_BATCH, or UNKNOWN_TOPIC and UNKNOWN_PARTITION for a manually assigned partition; also CLOSED and
      *     INTERRUPTED
      * @throws IllegalStateException if another thread is in {@link #poll} or {@link #forEach}

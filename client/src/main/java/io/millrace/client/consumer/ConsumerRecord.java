@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param headers the headers, in order
  */
 public record ConsumerRecord(
-        TopicPartition partition,
+        TopicPartition topicPartition,
         long offset,
         long timestampMillis,
         @Nullable Bytes key,
@@ -43,6 +43,6 @@ public record ConsumerRecord(
      * @return the topic name
      */
     public String topic() {
-        return partition.topic();
+        return topicPartition.topic();
     }
 }

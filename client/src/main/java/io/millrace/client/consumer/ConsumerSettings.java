@@ -32,8 +32,8 @@ public record ConsumerSettings(
         int bufferBytesMax,
         Duration fetchWaitMax,
         int pollRecordsMax,
-        ResetPolicy reset,
-        boolean anyReplica,
+        OffsetResetStrategy autoOffsetReset,
+        boolean followerRead,
         @Nullable GroupSettings group) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
@@ -42,7 +42,7 @@ public record ConsumerSettings(
      * wait of 5 s and 1,000 records per poll. Reads from leaders and starts at the earliest offset.
      */
     public static final ConsumerSettings DEFAULT = new ConsumerSettings(
-            1, 1 << 20, 4 << 20, 64 << 20, Duration.ofSeconds(5), 1_000, ResetPolicy.EARLIEST, false, null);
+            1, 1 << 20, 4 << 20, 64 << 20, Duration.ofSeconds(5), 1_000, OffsetResetStrategy.EARLIEST, false, null);
 
     /**
      * Creates validated settings.
@@ -90,8 +90,8 @@ public record ConsumerSettings(
                 bufferBytesMax,
                 fetchWaitMax,
                 pollRecordsMax,
-                reset,
-                anyReplica,
+                autoOffsetReset,
+                followerRead,
                 group);
     }
 
@@ -110,8 +110,8 @@ public record ConsumerSettings(
                 bufferBytesMax,
                 fetchWaitMax,
                 pollRecordsMax,
-                reset,
-                anyReplica,
+                autoOffsetReset,
+                followerRead,
                 group);
     }
 
@@ -130,8 +130,8 @@ public record ConsumerSettings(
                 bufferBytesMax,
                 fetchWaitMax,
                 pollRecordsMax,
-                reset,
-                anyReplica,
+                autoOffsetReset,
+                followerRead,
                 group);
     }
 
@@ -150,8 +150,8 @@ public record ConsumerSettings(
                 newBufferBytesMax,
                 fetchWaitMax,
                 pollRecordsMax,
-                reset,
-                anyReplica,
+                autoOffsetReset,
+                followerRead,
                 group);
     }
 
@@ -170,8 +170,8 @@ public record ConsumerSettings(
                 bufferBytesMax,
                 newFetchWaitMax,
                 pollRecordsMax,
-                reset,
-                anyReplica,
+                autoOffsetReset,
+                followerRead,
                 group);
     }
 
@@ -190,8 +190,8 @@ public record ConsumerSettings(
                 bufferBytesMax,
                 fetchWaitMax,
                 newPollRecordsMax,
-                reset,
-                anyReplica,
+                autoOffsetReset,
+                followerRead,
                 group);
     }
 
@@ -201,7 +201,7 @@ public record ConsumerSettings(
      * @param newAutoOffsetReset where to start in a partition without a valid position
      * @return the modified copy
      */
-    public ConsumerSettings withReset(ResetPolicy newReset) {
+    public ConsumerSettings withAutoOffsetReset(OffsetResetStrategy newAutoOffsetReset) {
         return new ConsumerSettings(
                 fetchBytesMin,
                 fetchBytesMax,
@@ -209,8 +209,8 @@ public record ConsumerSettings(
                 bufferBytesMax,
                 fetchWaitMax,
                 pollRecordsMax,
-                newReset,
-                anyReplica,
+                newAutoOffsetReset,
+                followerRead,
                 group);
     }
 
@@ -220,7 +220,7 @@ public record ConsumerSettings(
      * @param newFollowerRead whether the consumer may fetch from followers
      * @return the modified copy
      */
-    public ConsumerSettings withAnyReplica(boolean newAnyReplica) {
+    public ConsumerSettings withFollowerRead(boolean newFollowerRead) {
         return new ConsumerSettings(
                 fetchBytesMin,
                 fetchBytesMax,
@@ -228,8 +228,8 @@ public record ConsumerSettings(
                 bufferBytesMax,
                 fetchWaitMax,
                 pollRecordsMax,
-                reset,
-                newAnyReplica,
+                autoOffsetReset,
+                newFollowerRead,
                 group);
     }
 
@@ -247,8 +247,8 @@ public record ConsumerSettings(
                 bufferBytesMax,
                 fetchWaitMax,
                 pollRecordsMax,
-                reset,
-                anyReplica,
+                autoOffsetReset,
+                followerRead,
                 newGroup);
     }
 

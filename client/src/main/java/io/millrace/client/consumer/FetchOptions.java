@@ -15,7 +15,7 @@ import java.time.Duration;
  * @param linearizable whether the response must reflect every write that was acknowledged before the fetch started. The
  *     replica first confirms this with a quorum (ReadIndex, §6.4 of Ongaro's dissertation). Default: false
  */
-public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean anyReplica, boolean linearizable) {
+public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean followerRead, boolean linearizable) {
     private static final Duration WAIT_MAX = Duration.ofSeconds(60);
 
     /** The default options: fetch up to 1 MiB from the leader, and wait up to 500 ms for the first byte. */
@@ -60,7 +60,7 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @throws IllegalArgumentException if the value is out of range
      */
     public FetchOptions withBytesMax(int newBytesMax) {
-        return new FetchOptions(newBytesMax, bytesMin, waitMax, anyReplica, linearizable);
+        return new FetchOptions(newBytesMax, bytesMin, waitMax, followerRead, linearizable);
     }
 
     /**
@@ -71,7 +71,7 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @throws IllegalArgumentException if the value is out of range
      */
     public FetchOptions withWaitMax(Duration newWaitMax) {
-        return new FetchOptions(bytesMax, bytesMin, newWaitMax, anyReplica, linearizable);
+        return new FetchOptions(bytesMax, bytesMin, newWaitMax, followerRead, linearizable);
     }
 
     /**
@@ -80,8 +80,8 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @param newFollowerRead whether a follower may serve the fetch
      * @return the modified copy
      */
-    public FetchOptions withAnyReplica(boolean newAnyReplica) {
-        return new FetchOptions(bytesMax, bytesMin, waitMax, newAnyReplica, linearizable);
+    public FetchOptions withFollowerRead(boolean newFollowerRead) {
+        return new FetchOptions(bytesMax, bytesMin, waitMax, newFollowerRead, linearizable);
     }
 
     /**
@@ -91,6 +91,6 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      * @return the modified copy
      */
     public FetchOptions withLinearizable(boolean newLinearizable) {
-        return new FetchOptions(bytesMax, bytesMin, waitMax, anyReplica, newLinearizable);
+        return new FetchOptions(bytesMax, bytesMin, waitMax, followerRead, newLinearizable);
     }
 }

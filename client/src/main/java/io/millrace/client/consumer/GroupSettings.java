@@ -27,8 +27,8 @@ import java.time.Duration;
  *     or else {@code sticky}. Default: empty
  */
 public record GroupSettings(
-        String group,
-        Duration autoCommit,
+        String groupId,
+        Duration autoCommitInterval,
         Duration sessionTimeout,
         Duration maxPollInterval,
         String instanceId,
@@ -48,12 +48,12 @@ public record GroupSettings(
      * @throws IllegalArgumentException if the group id is empty or a duration is out of range
      */
     public GroupSettings {
-        if (group.isEmpty()) {
+        if (groupId.isEmpty()) {
             throw new IllegalArgumentException("groupId must not be empty");
         }
-        autoCommit = Durations.bounded(autoCommit);
-        if (autoCommit.isNegative()) {
-            throw new IllegalArgumentException("autoCommitInterval is " + autoCommit + ", but must not be negative");
+        autoCommitInterval = Durations.bounded(autoCommitInterval);
+        if (autoCommitInterval.isNegative()) {
+            throw new IllegalArgumentException("autoCommitInterval is " + autoCommitInterval + ", but must not be negative");
         }
         requireBetween("sessionTimeout", sessionTimeout, Duration.ofMinutes(30));
         requireBetween("maxPollInterval", maxPollInterval, Duration.ofHours(24));
@@ -73,9 +73,9 @@ public record GroupSettings(
      * @return the default settings
      * @throws IllegalArgumentException if the group id is empty
      */
-    public static GroupSettings of(String group) {
+    public static GroupSettings of(String groupId) {
         return new GroupSettings(
-                group, Duration.ofSeconds(5), Duration.ofSeconds(30), Duration.ofMinutes(5), "", "", "");
+                groupId, Duration.ofSeconds(5), Duration.ofSeconds(30), Duration.ofMinutes(5), "", "", "");
     }
 
     /**
@@ -85,8 +85,8 @@ public record GroupSettings(
      * @return the modified copy
      * @throws IllegalArgumentException if the value is out of range
      */
-    public GroupSettings withAutoCommit(Duration newAutoCommit) {
-        return new GroupSettings(group, newAutoCommit, sessionTimeout, maxPollInterval, instanceId, rack, assignor);
+    public GroupSettings withAutoCommitInterval(Duration newAutoCommitInterval) {
+        return new GroupSettings(groupId, newAutoCommitInterval, sessionTimeout, maxPollInterval, instanceId, rack, assignor);
     }
 
     /**
@@ -97,7 +97,7 @@ public record GroupSettings(
      * @throws IllegalArgumentException if the value is out of range
      */
     public GroupSettings withSessionTimeout(Duration newSessionTimeout) {
-        return new GroupSettings(group, autoCommit, newSessionTimeout, maxPollInterval, instanceId, rack, assignor);
+        return new GroupSettings(groupId, autoCommitInterval, newSessionTimeout, maxPollInterval, instanceId, rack, assignor);
     }
 
     /**
@@ -108,7 +108,7 @@ public record GroupSettings(
      * @throws IllegalArgumentException if the value is out of range
      */
     public GroupSettings withMaxPollInterval(Duration newMaxPollInterval) {
-        return new GroupSettings(group, autoCommit, sessionTimeout, newMaxPollInterval, instanceId, rack, assignor);
+        return new GroupSettings(groupId, autoCommitInterval, sessionTimeout, newMaxPollInterval, instanceId, rack, assignor);
     }
 
     /**
@@ -118,7 +118,7 @@ public record GroupSettings(
      * @return the modified copy
      */
     public GroupSettings withInstanceId(String newInstanceId) {
-        return new GroupSettings(group, autoCommit, sessionTimeout, maxPollInterval, newInstanceId, rack, assignor);
+        return new GroupSettings(groupId, autoCommitInterval, sessionTimeout, maxPollInterval, newInstanceId, rack, assignor);
     }
 
     /**
@@ -128,7 +128,7 @@ public record GroupSettings(
      * @return the modified copy
      */
     public GroupSettings withRack(String newRack) {
-        return new GroupSettings(group, autoCommit, sessionTimeout, maxPollInterval, instanceId, newRack, assignor);
+        return new GroupSettings(groupId, autoCommitInterval, sessionTimeout, maxPollInterval, instanceId, newRack, assignor);
     }
 
     /**
@@ -138,6 +138,6 @@ public record GroupSettings(
      * @return the modified copy
      */
     public GroupSettings withAssignor(String newAssignor) {
-        return new GroupSettings(group, autoCommit, sessionTimeout, maxPollInterval, instanceId, rack, newAssignor);
+        return new GroupSettings(groupId, autoCommitInterval, sessionTimeout, maxPollInterval, instanceId, rack, newAssignor);
     }
 }

@@ -34,7 +34,7 @@ public interface PartitionReader {
      * @param timestampMillis milliseconds since the Unix epoch
      * @return a future of the record's offset, which is empty if there is no such record
      */
-    CompletableFuture<OptionalLong> offsetAt(long timestampMillis);
+    CompletableFuture<OptionalLong> offsetForTimestamp(long timestampMillis);
 
     /**
      * Fetches records with {@link FetchOptions#DEFAULT}; see {@link #fetch(long, FetchOptions)}.

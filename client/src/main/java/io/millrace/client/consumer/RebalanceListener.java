@@ -21,7 +21,7 @@ public interface RebalanceListener {
      *
      * @param partitions the newly assigned partitions
      */
-    default void onAssigned(Set<TopicPartition> partitions) {}
+    default void onPartitionsAssigned(Set<TopicPartition> partitions) {}
 
     /**
      * Called before partitions are released to other members. All of their returned records have been handled, and no
@@ -29,7 +29,7 @@ public interface RebalanceListener {
      *
      * @param partitions the revoked partitions
      */
-    default void onRevoked(Set<TopicPartition> partitions) {}
+    default void onPartitionsRevoked(Set<TopicPartition> partitions) {}
 
     /**
      * Called when partitions were reassigned without an orderly revocation, for example because the session expired.
@@ -37,5 +37,5 @@ public interface RebalanceListener {
      *
      * @param partitions the lost partitions
      */
-    default void onLost(Set<TopicPartition> partitions) {}
+    default void onPartitionsLost(Set<TopicPartition> partitions) {}
 }

@@ -19,7 +19,7 @@ public final class RecordDeserializationException extends SerializationException
     public RecordDeserializationException(ConsumerRecord record, String part, Throwable cause) {
         super(
                 "Cannot deserialize the " + part + " of the record in topic '" + record.topic() + "', partition "
-                        + record.partition().partition() + ", offset " + record.offset()
+                        + record.topicPartition().partition() + ", offset " + record.offset()
                         + ". To skip the record, seek to offset " + (record.offset() + 1) + ". Cause: " + cause,
                 cause);
         this.record = record;

@@ -124,7 +124,7 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
         RecordDeserializationException failure = pendingFailure;
         pendingFailure = null;
         if (failure != null) {
-            TopicPartition partition = failure.record().partition();
+            TopicPartition partition = failure.record().topicPartition();
             if (consumer.assignment().contains(partition)
                     && consumer.position(partition).orElse(-1) == failure.record().offset()) {
                 throw failure;
@@ -136,8 +136,8 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
     private void rewind(List<ConsumerRecord> undelivered) {
         Set<TopicPartition> rewound = new HashSet<>();
         for (ConsumerRecord record : undelivered) {
-            if (rewound.add(record.partition()) && consumer.assignment().contains(record.partition())) {
-                consumer.seek(record.partition(), record.offset());
+            if (rewound.add(record.topicPartition()) && consumer.assignment().contains(record.topicPartition())) {
+                consumer.seek(record.topicPartition(), record.offset());
             }
         }
     }

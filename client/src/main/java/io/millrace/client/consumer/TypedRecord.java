@@ -28,7 +28,7 @@ public record TypedRecord<K, V>(@Nullable K key, @Nullable V value, ConsumerReco
      * @return the topic and partition number
      */
     public TopicPartition partition() {
-        return raw.partition();
+        return raw.topicPartition();
     }
 
     /**

@@ -1,22 +1,22 @@
 package io.millrace.client.producer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 
 /** The choice of what happens to the valid records of a batch that also has an invalid one. */
 public enum BatchMode {
     /**
      * All records are written, in order and with no other record between them, or none is.
      *
-     * <p>The records must belong to one partition; otherwise all fail with {@link FailureReason#INVALID_REQUEST}. A
+     * <p>The records must belong to one partition; otherwise all fail with {@link ErrorCode#INVALID_REQUEST}. A
      * record with neither key nor partition goes where the others go, unless the producer has a
-     * {@link PartitionChooser}.
+     * {@link Partitioner}.
      *
      * <p>The records travel in one request, regardless of {@link ProducerSettings#batchBytesMax}. If together they
      * exceed {@link ProducerSettings#bufferBytesMax} or the broker's {@code max-request-size}, all fail with
-     * {@link FailureReason#MESSAGE_TOO_LARGE}.
+     * {@link ErrorCode#MESSAGE_TOO_LARGE}.
      *
      * <p>If the broker rejects a record, the first such record fails with the broker's error and all others with
-     * {@link FailureReason#BATCH_ABORTED}. On a topic with deduplication, a duplicate is skipped and counts as written.
+     * {@link ErrorCode#BATCH_ABORTED}. On a topic with deduplication, a duplicate is skipped and counts as written.
      */
     ATOMIC,
 

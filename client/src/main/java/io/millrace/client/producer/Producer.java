@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
  * partition's leader, and retries until the batch is acknowledged or {@link ProducerSettings#deliveryTimeout} expires.
  * The records of a partition are written in the order in which they were sent. An acknowledged record is on the disks
  * of a majority of the partition's replicas, unless the topic's flush policy is weaker (see
- * {@link RecordPosition#flush}).
+ * {@link RecordMetadata#flushPolicy}).
  *
  * <p>A producer is idempotent by default ({@link ProducerSettings#idempotent}). After an attempt with an unknown
  * outcome, such as a lost connection, it resends the batch with the same sequence number, and the partition writes it
@@ -35,7 +35,7 @@ public interface Producer extends AutoCloseable {
      *     INVALID_TOPIC_NAME, UNKNOWN_TOPIC or INTERRUPTED if the producer did not accept the record, and otherwise the
      *     error of the last attempt
      */
-    CompletableFuture<RecordPosition> send(ProducerRecord record);
+    CompletableFuture<RecordMetadata> send(ProducerRecord record);
 
     /**
      * Sends a record like {@link #send(ProducerRecord)}, but reports the result to a callback. This is cheaper than a
@@ -54,7 +54,7 @@ public interface Producer extends AutoCloseable {
      * @throws MillraceException with the errors of {@link #send(ProducerRecord)}, or INTERRUPTED
      * @throws IllegalStateException if called from a callback of this producer
      */
-    RecordPosition sendSync(ProducerRecord record);
+    RecordMetadata sendSync(ProducerRecord record);
 
     /**
      * Sends several records with {@link BatchMode#PARTIAL}; see {@link #sendBatch(List, BatchMode)}.

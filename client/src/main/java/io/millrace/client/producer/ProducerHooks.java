@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *     sends records without a key to one partition at a time
  * @param interceptors the interceptors, in call order
  */
-public record ProducerHooks(@Nullable PartitionChooser chooser, List<ProducerInterceptor> interceptors) {
+public record ProducerHooks(@Nullable Partitioner partitioner, List<ProducerInterceptor> interceptors) {
     public static final ProducerHooks NONE = new ProducerHooks(null, List.of());
 
     /**
@@ -30,8 +30,8 @@ public record ProducerHooks(@Nullable PartitionChooser chooser, List<ProducerInt
      * @param newPartitioner the custom partitioner
      * @return the modified copy
      */
-    public ProducerHooks withChooser(PartitionChooser newChooser) {
-        return new ProducerHooks(newChooser, interceptors);
+    public ProducerHooks withPartitioner(Partitioner newPartitioner) {
+        return new ProducerHooks(newPartitioner, interceptors);
     }
 
     /**
@@ -41,8 +41,8 @@ public record ProducerHooks(@Nullable PartitionChooser chooser, List<ProducerInt
      * @return the modified copy
      */
     public ProducerHooks withInterceptor(ProducerInterceptor interceptor) {
-        List<ProducerInterceptor> more = new ArrayList<>(interceptors);
-        more.add(interceptor);
-        return new ProducerHooks(chooser, more);
+        List<ProducerInterceptor> extended = new ArrayList<>(interceptors);
+        extended.add(interceptor);
+        return new ProducerHooks(partitioner, extended);
     }
 }

@@ -17,7 +17,7 @@ public interface ProducerInterceptor {
      * @return the record to send, which is either the same record or a modified copy, for example with an additional
      *     header
      */
-    default ProducerRecord beforeSend(ProducerRecord record) {
+    default ProducerRecord onSend(ProducerRecord record) {
         return record;
     }
 
@@ -29,6 +29,6 @@ public interface ProducerInterceptor {
      * @param metadata where the record was written, or null if it failed
      * @param exception the error, or null if the record was written
      */
-    default void afterSend(
-            ProducerRecord record, @Nullable RecordPosition position, @Nullable MillraceException failure) {}
+    default void onAcknowledgement(
+            ProducerRecord record, @Nullable RecordMetadata metadata, @Nullable MillraceException exception) {}
 }

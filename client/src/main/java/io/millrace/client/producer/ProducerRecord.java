@@ -81,7 +81,7 @@ public record ProducerRecord(
      * @return the modified copy
      * @throws IllegalArgumentException if the partition is negative
      */
-    public ProducerRecord toPartition(int newPartition) {
+    public ProducerRecord withPartition(int newPartition) {
         return new ProducerRecord(topic, newPartition, key, value, timestampMillis, headers);
     }
 
@@ -104,8 +104,8 @@ public record ProducerRecord(
      * @return the modified copy
      */
     public ProducerRecord withHeader(String name, @Nullable Bytes headerValue) {
-        List<Header> more = new ArrayList<>(headers);
-        more.add(new Header(name, headerValue));
-        return new ProducerRecord(topic, partition, key, value, timestampMillis, more);
+        List<Header> extended = new ArrayList<>(headers);
+        extended.add(new Header(name, headerValue));
+        return new ProducerRecord(topic, partition, key, value, timestampMillis, extended);
     }
 }

@@ -1,6 +1,6 @@
 package io.millrace.client.producer;
 
-import static io.millrace.protocol.Idempotence.REMEMBERED_BATCHES;
+import static io.millrace.protocol.Idempotence.RETAINED_BATCHES;
 
 import io.millrace.client.internal.util.Durations;
 import java.time.Duration;
@@ -44,10 +44,10 @@ public record ProducerSettings(
         BatchCompression compression,
         boolean idempotent,
         int maxInFlight,
-        boolean stopAtFailure,
+        boolean stopOnFailure,
         ProducerHooks hooks) {
     /** Eight full batches (4 MiB) keep a disk busy, and a partition's queue has capacity for eight such producers. */
-    private static final int IN_FLIGHT = 8;
+    private static final int DEFAULT_MAX_IN_FLIGHT = 8;
 
     /**
      * The default settings: 512 KiB batches, no linger, a 32 MiB buffer, 60 s each for blocking and delivery, no
@@ -61,7 +61,7 @@ public record ProducerSettings(
             Duration.ofSeconds(60),
             BatchCompression.NONE,
             true,
-            IN_FLIGHT,
+            DEFAULT_MAX_IN_FLIGHT,
             false,
             ProducerHooks.NONE);
 
@@ -100,8 +100,8 @@ public record ProducerSettings(
         if (deliveryTimeout.isNegative() || deliveryTimeout.isZero()) {
             throw new IllegalArgumentException("deliveryTimeout is " + deliveryTimeout + ", but must be positive");
         }
-        if (maxInFlight < 1 || (idempotent && maxInFlight > REMEMBERED_BATCHES)) {
-            throw new IllegalArgumentException("maxInFlight is " + maxInFlight + ", but must be at least 1, and at most " + REMEMBERED_BATCHES + " for an idempotent producer");
+        if (maxInFlight < 1 || (idempotent && maxInFlight > RETAINED_BATCHES)) {
+            throw new IllegalArgumentException("maxInFlight is " + maxInFlight + ", but must be at least 1, and at most " + RETAINED_BATCHES + " for an idempotent producer");
         }
     }
 
@@ -180,7 +180,7 @@ public record ProducerSettings(
     public ProducerSettings withIdempotence(boolean newIdempotent) {
         return with(copy -> {
             copy.idempotent = newIdempotent;
-            copy.maxInFlight = newIdempotent ? IN_FLIGHT : 1;
+            copy.maxInFlight = newIdempotent ? DEFAULT_MAX_IN_FLIGHT : 1;
         });
     }
 
@@ -201,8 +201,8 @@ public record ProducerSettings(
      * @param newStopOnFailure whether the producer closes when a record fails
      * @return the modified copy
      */
-    public ProducerSettings withStopAtFailure(boolean newStopAtFailure) {
-        return with(copy -> copy.stopAtFailure = newStopAtFailure);
+    public ProducerSettings withStopOnFailure(boolean newStopOnFailure) {
+        return with(copy -> copy.stopOnFailure = newStopOnFailure);
     }
 
     /**
@@ -231,7 +231,7 @@ public record ProducerSettings(
         private BatchCompression compression;
         private boolean idempotent;
         private int maxInFlight;
-        private boolean stopAtFailure;
+        private boolean stopOnFailure;
         private ProducerHooks hooks;
 
         Copy(ProducerSettings settings) {
@@ -243,7 +243,7 @@ public record ProducerSettings(
             this.compression = settings.compression;
             this.idempotent = settings.idempotent;
             this.maxInFlight = settings.maxInFlight;
-            this.stopAtFailure = settings.stopAtFailure;
+            this.stopOnFailure = settings.stopOnFailure;
             this.hooks = settings.hooks;
         }
 
@@ -257,7 +257,7 @@ public record ProducerSettings(
                     compression,
                     idempotent,
                     maxInFlight,
-                    stopAtFailure,
+                    stopOnFailure,
                     hooks);
         }
     }

@@ -16,5 +16,5 @@ public interface SendCallback {
      * @param metadata where the record was written, or null if it failed
      * @param exception the error, or null if the record was written
      */
-    void completed(@Nullable RecordPosition position, @Nullable MillraceException failure);
+    void onCompletion(@Nullable RecordMetadata metadata, @Nullable MillraceException exception);
 }

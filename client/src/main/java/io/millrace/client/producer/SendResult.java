@@ -9,7 +9,7 @@ public sealed interface SendResult {
      *
      * @param metadata where the record was written
      */
-    record Written(RecordPosition position) implements SendResult {}
+    record Written(RecordMetadata metadata) implements SendResult {}
 
     /**
      * A record that failed. {@link MillraceException#isOutcomeUnknown()} indicates whether it may have been written
@@ -17,5 +17,5 @@ public sealed interface SendResult {
      *
      * @param exception the error
      */
-    record Failed(MillraceException failure) implements SendResult {}
+    record Failed(MillraceException exception) implements SendResult {}
 }

@@ -44,7 +44,7 @@ public final class TypedProducer<K, V> implements AutoCloseable {
      * @return a future of the record's position
      * @throws SerializationException if the key or value cannot be serialized; nothing is sent
      */
-    public CompletableFuture<RecordPosition> send(String topic, @Nullable K key, @Nullable V value) {
+    public CompletableFuture<RecordMetadata> send(String topic, @Nullable K key, @Nullable V value) {
         return producer.send(serialize(topic, key, value));
     }
 

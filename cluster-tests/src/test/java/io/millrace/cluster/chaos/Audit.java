@@ -14,15 +14,15 @@ import org.jspecify.annotations.Nullable;
 final class Audit {
     private static final int EXAMPLES_MAX = 10;
 
-    private final Sent sent;
+    private final SentRecords sent;
     private final BitSet seen = new BitSet();
-    private final BitSet seenWhereAcknowledged = new BitSet();
+    private final BitSet seenAtAcknowledgedOffset = new BitSet();
     private final List<String> problems = new ArrayList<>();
     private long nextOffset;
     private int records;
     private int changed;
 
-    Audit(Sent sent) {
+    Audit(SentRecords sent) {
         this.sent = sent;
     }
 
@@ -42,7 +42,7 @@ final class Audit {
             int changed,
             int reordered,
             List<String> problems) {
-        boolean isWell() {
+        boolean isOk() {
             return lost == 0 && duplicates == 0 && changed == 0 && reordered == 0 && problems.isEmpty();
         }
     }
@@ -62,7 +62,7 @@ final class Audit {
         }
         seen.set(number);
         if (sent.offsetOf(number).equals(OptionalLong.of(offset))) {
-            seenWhereAcknowledged.set(number);
+            seenAtAcknowledgedOffset.set(number);
         }
     }
 
@@ -75,7 +75,7 @@ final class Audit {
             if (offset.isEmpty()) {
                 continue;
             }
-            if (!seenWhereAcknowledged.get(number)) {
+            if (!seenAtAcknowledgedOffset.get(number)) {
                 lost++;
                 problem("value " + number + " was acknowledged at offset " + offset.getAsLong() + " but is " + (seen.get(number) ? "at another offset" : "missing"));
             }
@@ -86,7 +86,7 @@ final class Audit {
             last = Math.max(last, offset.getAsLong());
         }
         BitSet unacknowledged = (BitSet) seen.clone();
-        unacknowledged.andNot(seenWhereAcknowledged);
+        unacknowledged.andNot(seenAtAcknowledgedOffset);
         return new Findings(
                 records,
                 unacknowledged.cardinality(),
@@ -97,9 +97,9 @@ final class Audit {
                 List.copyOf(problems));
     }
 
-    private void problem(String what) {
+    private void problem(String description) {
         if (problems.size() < EXAMPLES_MAX) {
-            problems.add(what);
+            problems.add(description);
         }
     }
 }

@@ -26,7 +26,7 @@ final class Chaos implements AutoCloseable {
      * How long after a fault ends a gap is still attributed to it, to allow for elections and leader discovery by
      * clients.
      */
-    private static final long AFTERMATH_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long GRACE_PERIOD_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final double NOTABLE_GAP_MILLIS = 3_000;
     private static final long RESTART_AFTER_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -34,23 +34,23 @@ final class Chaos implements AutoCloseable {
     /** The start or end of a fault. */
     private record Step(long atMillis, Fault fault, boolean begins) {}
 
-    private record Lived(Fault fault, long beginNanos, long endNanos) {}
+    private record CompletedFault(Fault fault, long beginNanos, long endNanos) {}
 
     private final Path directory;
     private final List<Fault> plan;
     private final int partitions;
     private final int consumers;
-    private final Members members;
-    private final Links links;
+    private final GroupMembers members;
+    private final NetworkProxy network;
     private final ProcessCluster cluster;
 
     /** The number of active faults that keep each broker killed or paused. */
     private final int[] kills = new int[BROKERS + 1];
 
     private final int[] pauses = new int[BROKERS + 1];
-    private final long[] endedNanos = new long[BROKERS + 1];
+    private final long[] exitedNanos = new long[BROKERS + 1];
     private final Map<Fault, Long> beginNanos = new java.util.HashMap<>();
-    private final List<Lived> lived = new ArrayList<>();
+    private final List<CompletedFault> completed = new ArrayList<>();
     /** The number of unexpected broker exits, by exit code. */
     private final Map<Integer, Integer> exits = new TreeMap<>();
 
@@ -71,10 +71,10 @@ final class Chaos implements AutoCloseable {
         int[] ports = ProcessCluster.freePorts(2 * BROKERS);
         int[] bindPorts = Arrays.copyOfRange(ports, 0, BROKERS);
         int[] bindReplicationPorts = Arrays.copyOfRange(ports, BROKERS, ports.length);
-        this.links = new Links(bindPorts);
+        this.network = new NetworkProxy(bindPorts);
         int[] replicationPorts = new int[BROKERS];
         for (int id = 1; id <= BROKERS; id++) {
-            replicationPorts[id - 1] = links.open(id, bindReplicationPorts[id - 1]);
+            replicationPorts[id - 1] = network.open(id, bindReplicationPorts[id - 1]);
         }
         this.cluster = new ProcessCluster(
                 directory,
@@ -85,24 +85,24 @@ final class Chaos implements AutoCloseable {
                 akka.remote.artery.advanced.tcp.outbound-client-hostname = "%s"
                 """
                                 .formatted(
-                                        links.portOf(id),
+                                        network.portOf(id),
                                         bindPorts[id - 1],
                                         replicationPorts[id - 1],
                                         bindReplicationPorts[id - 1],
-                                        Links.hostOf(id)));
-        this.members = new Members(directory, cluster.addresses(), seed);
+                                        NetworkProxy.hostOf(id)));
+        this.members = new GroupMembers(directory, cluster.addresses(), seed);
     }
 
     /** Runs the fault plan and returns whether all checks passed. */
     boolean run(int recordsPerSecond, long millis) throws Exception {
-        say("starting " + BROKERS + " brokers, with data and logs in " + directory);
+        log("starting " + BROKERS + " brokers, with data and logs in " + directory);
         cluster.startAll();
         try (Load load = new Load(cluster.addresses(), partitions, BROKERS)) {
             if (consumers > 0) {
                 members.start(consumers, partitions);
             }
             startNanos = System.nanoTime();
-            load.begin(recordsPerSecond);
+            load.start(recordsPerSecond);
             for (Step step : steps()) {
                 superviseUntil(step.atMillis());
                 if (step.begins()) {
@@ -113,10 +113,10 @@ final class Chaos implements AutoCloseable {
             }
             superviseUntil(millis);
             long faultsOverNanos = System.nanoTime();
-            say("faults have ended; waiting for all brokers and partitions to recover");
-            members.supervise(elapsedMillis(), false).forEach(this::say);
-            awaitEverybody(load); // this also ends every gap that a fault caused
-            load.end();
+            log("faults have ended; waiting for all brokers and partitions to recover");
+            members.supervise(elapsedMillis(), false).forEach(this::log);
+            awaitRecovery(load); // this also ends every gap that a fault caused
+            load.stop();
             awaitAgreement();
             if (consumers > 0) {
                 members.awaitAll(load.sentByPartition());
@@ -139,14 +139,14 @@ final class Chaos implements AutoCloseable {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
     }
 
-    private void say(String what) {
+    private void log(String what) {
         System.out.printf("%8.1f s  %s%n", startNanos == 0 ? 0 : elapsedMillis() / 1e3, what);
     }
 
     // Faults
 
     private void begin(Fault fault) throws IOException, InterruptedException {
-        say(fault.toString());
+        log(fault.toString());
         beginNanos.put(fault, System.nanoTime());
         int broker = fault.broker();
         switch (fault.kind()) {
@@ -159,7 +159,7 @@ final class Chaos implements AutoCloseable {
                 pauses[broker]++;
                 cluster.pause(broker);
             }
-            case PARTITION, ONE_WAY -> forLinks(fault, links::cut);
+            case PARTITION, ONE_WAY -> forLinks(fault, network::cut);
         }
     }
 
@@ -176,10 +176,10 @@ final class Chaos implements AutoCloseable {
                     cluster.resume(broker); // no effect if the broker was killed in the meantime
                 }
             }
-            case PARTITION, ONE_WAY -> forLinks(fault, (from, to) -> links.heal(from, to, fault.breaksConnections()));
+            case PARTITION, ONE_WAY -> forLinks(fault, (from, to) -> network.heal(from, to, fault.breaksConnections()));
         }
-        lived.add(new Lived(fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));
-        say("over: " + fault.kind() + " broker " + broker);
+        completed.add(new CompletedFault(fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));
+        log("over: " + fault.kind() + " broker " + broker);
     }
 
     private interface LinkChange {
@@ -205,7 +205,7 @@ final class Chaos implements AutoCloseable {
         while (elapsedMillis() < millis) {
             supervise();
             if (consumers > 0) {
-                members.supervise(elapsedMillis(), true).forEach(this::say);
+                members.supervise(elapsedMillis(), true).forEach(this::log);
             }
             Thread.sleep(Math.max(1, Math.min(100, millis - elapsedMillis())));
         }
@@ -216,20 +216,20 @@ final class Chaos implements AutoCloseable {
         for (int broker = 1; broker <= BROKERS; broker++) {
             Optional<Process> process = cluster.process(broker);
             if (kills[broker] > 0 || process.isEmpty() || process.get().isAlive()) {
-                endedNanos[broker] = 0;
-            } else if (endedNanos[broker] == 0) {
-                endedNanos[broker] = System.nanoTime();
+                exitedNanos[broker] = 0;
+            } else if (exitedNanos[broker] == 0) {
+                exitedNanos[broker] = System.nanoTime();
                 int exit = process.get().exitValue();
                 exits.merge(exit, 1, Integer::sum);
-                say("broker " + broker + " exited unexpectedly with exit code " + exit);
-            } else if (System.nanoTime() - endedNanos[broker] > RESTART_AFTER_NANOS) {
-                endedNanos[broker] = 0;
+                log("broker " + broker + " exited unexpectedly with exit code " + exit);
+            } else if (System.nanoTime() - exitedNanos[broker] > RESTART_AFTER_NANOS) {
+                exitedNanos[broker] = 0;
                 cluster.start(broker);
             }
         }
     }
 
-    private void awaitEverybody(Load load) throws IOException {
+    private void awaitRecovery(Load load) throws IOException {
         for (int broker = 1; broker <= BROKERS; broker++) {
             int awaited = broker;
             ProcessCluster.await("broker " + broker + " is ready", () -> {
@@ -239,7 +239,7 @@ final class Chaos implements AutoCloseable {
                     throw new java.io.UncheckedIOException(e);
                 }
                 return cluster.get(awaited, "/ready")
-                        .map(answer -> answer.statusCode() == 200)
+                        .map(response -> response.statusCode() == 200)
                         .orElse(false);
             });
         }
@@ -292,11 +292,11 @@ final class Chaos implements AutoCloseable {
             records += found.records();
             duplicates += found.duplicates();
             unacknowledged += found.unacknowledged();
-            if (!found.isWell()) {
+            if (!found.isOk()) {
                 problems++;
-                say("PARTITION " + partition + ": " + found.lost() + " lost, " + found.changed() + " changed, "
+                log("PARTITION " + partition + ": " + found.lost() + " lost, " + found.changed() + " changed, "
                         + found.reordered() + " reordered");
-                found.problems().forEach(problem -> say("  " + problem));
+                found.problems().forEach(problem -> log("  " + problem));
             }
         }
         load.gapsAtLeast(NOTABLE_GAP_MILLIS, startNanos, faultsOverNanos)
@@ -306,9 +306,9 @@ final class Chaos implements AutoCloseable {
         System.out.println();
         System.out.printf("%-10s %6s %18s %18s%n", "fault", "count", "gap p50, ms", "gap max, ms");
         Map<Fault.Kind, List<Double>> gaps = new EnumMap<>(Fault.Kind.class);
-        for (Lived each : lived) {
+        for (CompletedFault each : completed) {
             gaps.computeIfAbsent(each.fault().kind(), kind -> new ArrayList<>())
-                    .add(load.longestGapMillis(each.beginNanos(), each.endNanos() + AFTERMATH_NANOS));
+                    .add(load.longestGapMillis(each.beginNanos(), each.endNanos() + GRACE_PERIOD_NANOS));
         }
         gaps.forEach((kind, all) -> System.out.printf(
                 "%-10s %6d %18.0f %18.0f%n", kind, all.size(), percentile(all, 0.5), percentile(all, 1)));
@@ -316,7 +316,7 @@ final class Chaos implements AutoCloseable {
                 "(a gap is the longest time in which some partition acknowledged nothing, during or shortly after" + " the fault; overlapping faults share it)");
         System.out.printf(
                 "longest gap overall            %10.0f ms%n", load.longestGapMillis(startNanos, faultsOverNanos));
-        System.out.printf("restarts after removal         %10d%n", startedAgain());
+        System.out.printf("restarts after removal         %10d%n", countRestartsAfterRemoval());
         System.out.printf("unexpected exits               %10s%n", exits.isEmpty() ? "none" : exits);
         System.out.printf("sent                           %10d%n", load.sent());
         System.out.printf("acknowledged                   %10d%n", load.acknowledged());
@@ -344,7 +344,7 @@ final class Chaos implements AutoCloseable {
     }
 
     /** Returns how many times a broker restarted because the cluster had removed it. */
-    private long startedAgain() throws IOException {
+    private long countRestartsAfterRemoval() throws IOException {
         long count = 0;
         for (int broker = 1; broker <= BROKERS; broker++) {
             try (var lines = Files.lines(cluster.outputOf(broker))) {
@@ -358,6 +358,6 @@ final class Chaos implements AutoCloseable {
     public void close() throws IOException {
         members.close();
         cluster.close();
-        links.close();
+        network.close();
     }
 }

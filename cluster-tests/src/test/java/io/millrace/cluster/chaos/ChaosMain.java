@@ -40,17 +40,17 @@ final class ChaosMain {
     }
 
     private void parse(String[] arguments) {
-        Iterator<String> left = List.of(arguments).iterator();
-        while (left.hasNext()) {
-            String option = left.next();
+        Iterator<String> remaining = List.of(arguments).iterator();
+        while (remaining.hasNext()) {
+            String option = remaining.next();
             if (option.equals("--keep")) {
                 keep = true;
                 continue;
             }
-            if (!left.hasNext()) {
+            if (!remaining.hasNext()) {
                 throw new IllegalArgumentException(option + " needs a value");
             }
-            long value = Long.parseLong(left.next());
+            long value = Long.parseLong(remaining.next());
             switch (option) {
                 case "--minutes" -> millis = value * 60_000;
                 case "--seconds" -> millis = value * 1_000;
@@ -70,27 +70,27 @@ final class ChaosMain {
         }
         parse(arguments);
         Path directory = null;
-        boolean well = false;
+        boolean passed = false;
         try {
             Path home = Path.of(Objects.requireNonNull(System.getProperty("millrace.home")));
             directory = Files.createTempDirectory(
                     Files.createDirectories(home.resolve("cluster-tests/target/chaos")), "run-");
-            well = failovers > 0 ? failovers(directory) : chaos(directory);
+            passed = failovers > 0 ? failovers(directory) : chaos(directory);
         } catch (Exception | AssertionError e) {
             System.out.println("VERDICT: BROKEN, " + e);
             e.printStackTrace();
         }
-        if (directory != null && well && !keep) {
+        if (directory != null && passed && !keep) {
             delete(directory);
         } else if (directory != null) {
             System.out.println("logs and data are kept in " + directory);
         }
-        return well ? 0 : 1;
+        return passed ? 0 : 1;
     }
 
     private boolean failovers(Path directory) throws Exception {
         try (Failovers run = new Failovers(directory)) {
-            endWithThisProcess(run);
+            closeOnExit(run);
             return run.run(failovers, recordsPerSecond);
         }
     }
@@ -99,13 +99,13 @@ final class ChaosMain {
         System.out.println("seed " + seed + ", " + millis / 1_000 + " s; to repeat this run: bin/chaos --seconds " + millis / 1_000 + " --seed " + seed + (consumers > 0 ? " --consumers " + consumers : ""));
         int partitions = consumers > 0 ? 12 : 3;
         try (Chaos run = new Chaos(directory, FaultPlan.of(seed, 3, millis), partitions, consumers, seed)) {
-            endWithThisProcess(run);
+            closeOnExit(run);
             return run.run(recordsPerSecond, millis);
         }
     }
 
     /** Registers a shutdown hook, so that no broker is left running after Ctrl-C. */
-    private static void endWithThisProcess(AutoCloseable run) {
+    private static void closeOnExit(AutoCloseable run) {
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             try {
                 run.close();

@@ -13,7 +13,7 @@ final class Failovers implements AutoCloseable {
     private static final int BROKERS = 3;
     private static final Duration WARM_UP = Duration.ofSeconds(15);
     /** How long a killed leader stays down. Its restart would compete for CPU with the failover. */
-    private static final Duration AWAY = Duration.ofSeconds(5);
+    private static final Duration DOWNTIME = Duration.ofSeconds(5);
     /** The maximum lag of an in-sync replica under load, which covers the entries in flight. */
     private static final long LAG_ENTRIES_MAX = 200;
 
@@ -27,7 +27,7 @@ final class Failovers implements AutoCloseable {
     boolean run(int kills, int recordsPerSecond) throws Exception {
         cluster.startAll();
         try (Load load = new Load(cluster.addresses(), 1, BROKERS)) {
-            load.begin(recordsPerSecond);
+            load.start(recordsPerSecond);
             Thread.sleep(WARM_UP.toMillis());
             List<Double> gaps = new ArrayList<>();
             List<Double> withRestart = new ArrayList<>();
@@ -37,7 +37,7 @@ final class Failovers implements AutoCloseable {
                 long killedNanos = System.nanoTime();
                 cluster.kill(leader);
                 int before = load.acknowledged();
-                Thread.sleep(AWAY.toMillis());
+                Thread.sleep(DOWNTIME.toMillis());
                 ProcessCluster.await("a new leader acknowledges records", () -> load.acknowledged() > before + recordsPerSecond);
                 gaps.add(load.longestGapMillis(killedNanos, System.nanoTime()));
                 cluster.start(leader);
@@ -48,17 +48,17 @@ final class Failovers implements AutoCloseable {
                         "kill %2d of %d: leader %d; longest gap %6.0f ms, including its recovery %6.0f ms%n",
                         kill, kills, leader, gaps.get(kill - 1), withRestart.get(kill - 1));
             }
-            load.end();
+            load.stop();
             Audit.Findings found = load.audit(0);
             print("longest gap without an acknowledgement", gaps);
             print("longest gap until the killed broker is in sync", withRestart);
             System.out.printf("acknowledged %d, duplicates %d%n", load.acknowledged(), found.duplicates());
             found.problems().forEach(System.out::println);
             System.out.println(
-                    found.isWell()
+                    found.isOk()
                             ? "VERDICT: nothing acknowledged was lost, changed or reordered"
                             : "VERDICT: BROKEN");
-            return found.isWell();
+            return found.isOk();
         }
     }
 

@@ -10,7 +10,7 @@ import java.util.List;
  * @param breaksConnections whether healing resets the connections and drops data in flight, instead of delivering it
  *     late
  */
-record Fault(Kind kind, long beginMillis, long lastsMillis, List<Integer> brokers, boolean breaksConnections) {
+record Fault(Kind kind, long beginMillis, long durationMillis, List<Integer> brokers, boolean breaksConnections) {
     enum Kind {
         /** SIGKILL, followed by a restart when the fault ends. */
         KILL,
@@ -27,12 +27,12 @@ record Fault(Kind kind, long beginMillis, long lastsMillis, List<Integer> broker
     }
 
     long endMillis() {
-        return beginMillis + lastsMillis;
+        return beginMillis + durationMillis;
     }
 
     @Override
     public String toString() {
-        return kind + " broker " + broker() + " for " + lastsMillis + " ms"
+        return kind + " broker " + broker() + " for " + durationMillis + " ms"
                 + (breaksConnections ? ", connections reset at the end" : "");
     }
 }

@@ -11,10 +11,10 @@ import java.util.Random;
  */
 final class FaultPlan {
     private static final long FIRST_MILLIS = 3_000;
-    private static final long DISTANCE_MILLIS_MIN = 2_000;
-    private static final long DISTANCE_MILLIS_MAX = 14_000;
-    private static final long LASTS_MILLIS_MIN = 1_000;
-    private static final long LASTS_MILLIS_MAX = 15_000;
+    private static final long INTERVAL_MILLIS_MIN = 2_000;
+    private static final long INTERVAL_MILLIS_MAX = 14_000;
+    private static final long DURATION_MILLIS_MIN = 1_000;
+    private static final long DURATION_MILLIS_MAX = 15_000;
 
     private FaultPlan() {}
 
@@ -34,14 +34,14 @@ final class FaultPlan {
                 kinds.addAll(List.of(Fault.Kind.values()));
                 Collections.shuffle(kinds, random);
             }
-            long lasts = LASTS_MILLIS_MIN + random.nextLong(LASTS_MILLIS_MAX - LASTS_MILLIS_MIN);
+            long duration = DURATION_MILLIS_MIN + random.nextLong(DURATION_MILLIS_MAX - DURATION_MILLIS_MIN);
             Fault fault =
-                    new Fault(kinds.remove(0), at, lasts, List.of(1 + random.nextInt(brokers)), random.nextBoolean());
+                    new Fault(kinds.remove(0), at, duration, List.of(1 + random.nextInt(brokers)), random.nextBoolean());
             if (fault.endMillis() > millis) {
                 return plan;
             }
             plan.add(fault);
-            at += DISTANCE_MILLIS_MIN + random.nextLong(DISTANCE_MILLIS_MAX - DISTANCE_MILLIS_MIN);
+            at += INTERVAL_MILLIS_MIN + random.nextLong(INTERVAL_MILLIS_MAX - INTERVAL_MILLIS_MIN);
         }
     }
 }

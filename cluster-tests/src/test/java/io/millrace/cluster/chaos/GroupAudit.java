@@ -18,7 +18,7 @@ final class GroupAudit {
     /** The type of an event. */
     enum Kind {
         /** The partition was assigned to the member. */
-        BEGAN,
+        ASSIGNED,
         /** The member received a record. The event is logged before any further processing. */
         HANDLED,
         /** The member's commit of this offset was confirmed. */
@@ -52,11 +52,11 @@ final class GroupAudit {
      * The result of a group audit.
      *
      * @param handled the number of distinct records handled
-     * @param again the number of redeliveries, which are allowed for uncommitted records
+     * @param redelivered the number of redeliveries, which are allowed for uncommitted records
      * @param missed acknowledged records that no member handled
      * @param changed records that differ from what was sent, or are not at their acknowledged offset
-     * @param disordered records that did not directly follow the previous one within an assignment
-     * @param committedAgain records that were handled again after a later offset had been committed
+     * @param outOfOrder records that did not directly follow the previous one within an assignment
+     * @param redeliveredAfterCommit records that were handled again after a later offset had been committed
      * @param commits the number of successful commits
      * @param released the number of partitions that were released cleanly
      * @param lost the number of partitions that were not
@@ -64,28 +64,28 @@ final class GroupAudit {
      */
     record Findings(
             int handled,
-            int again,
+            int redelivered,
             int missed,
             int changed,
-            int disordered,
-            int committedAgain,
+            int outOfOrder,
+            int redeliveredAfterCommit,
             int commits,
             int released,
             int lost,
             List<String> problems) {
-        boolean isWell() {
-            return missed == 0 && changed == 0 && disordered == 0 && committedAgain == 0;
+        boolean isOk() {
+            return missed == 0 && changed == 0 && outOfOrder == 0 && redeliveredAfterCommit == 0;
         }
     }
 
-    private final List<Sent> sent;
+    private final List<SentRecords> sent;
     private final List<BitSet> handled = new ArrayList<>();
     private final List<String> problems = new ArrayList<>();
     private int lines;
     private int changed;
-    private int disordered;
+    private int outOfOrder;
 
-    private GroupAudit(List<Sent> sent) {
+    private GroupAudit(List<SentRecords> sent) {
         this.sent = sent;
         sent.forEach(each -> handled.add(new BitSet()));
     }
@@ -96,9 +96,9 @@ final class GroupAudit {
      * @param sent the sent records by partition
      * @param members the events of each process, in order
      */
-    static Findings of(List<Sent> sent, List<List<Event>> members) {
+    static Findings of(List<SentRecords> sent, List<List<Event>> members) {
         GroupAudit audit = new GroupAudit(sent);
-        members.forEach(audit::follow);
+        members.forEach(audit::checkMember);
         List<Event> all = members.stream()
                 .flatMap(List::stream)
                 .sorted(Comparator.comparingLong(Event::nanos))
@@ -109,8 +109,8 @@ final class GroupAudit {
                         - audit.handled.stream().mapToInt(BitSet::cardinality).sum(),
                 audit.missed(),
                 audit.changed,
-                audit.disordered,
-                audit.committedAgain(all),
+                audit.outOfOrder,
+                audit.redeliveredAfterCommit(all),
                 count(all, Kind.COMMITTED),
                 count(all, Kind.RELEASED),
                 count(all, Kind.LOST),
@@ -118,9 +118,9 @@ final class GroupAudit {
     }
 
     /** Returns the number of acknowledged records that have not been handled yet. */
-    static int missing(List<Sent> sent, List<List<Event>> members) {
+    static int missing(List<SentRecords> sent, List<List<Event>> members) {
         GroupAudit audit = new GroupAudit(sent);
-        members.forEach(audit::follow);
+        members.forEach(audit::checkMember);
         return audit.missed();
     }
 
@@ -128,16 +128,16 @@ final class GroupAudit {
         return (int) events.stream().filter(event -> event.kind() == kind).count();
     }
 
-    private void follow(List<Event> member) {
+    private void checkMember(List<Event> member) {
         Map<Integer, Long> next = new HashMap<>();
         for (Event event : member) {
             int partition = event.partition();
-            if (event.kind() == Kind.BEGAN) {
+            if (event.kind() == Kind.ASSIGNED) {
                 next.remove(partition);
             } else if (event.kind() == Kind.HANDLED) {
                 Long expected = next.put(partition, event.offset() + 1);
                 if (expected != null && expected != event.offset()) {
-                    disordered++;
+                    outOfOrder++;
                     problem("in partition " + partition + " offset " + event.offset() + " follows " + (expected - 1));
                 }
                 check(event);
@@ -146,10 +146,10 @@ final class GroupAudit {
     }
 
     private void check(Event event) {
-        Sent values = sent.get(event.partition());
-        boolean ours = event.number() >= 0 && event.number() < values.count();
-        OptionalLong acknowledged = ours ? values.offsetOf((int) event.number()) : OptionalLong.empty();
-        if (!ours || (acknowledged.isPresent() && acknowledged.getAsLong() != event.offset())) {
+        SentRecords values = sent.get(event.partition());
+        boolean wasSent = event.number() >= 0 && event.number() < values.count();
+        OptionalLong acknowledged = wasSent ? values.offsetOf((int) event.number()) : OptionalLong.empty();
+        if (!wasSent || (acknowledged.isPresent() && acknowledged.getAsLong() != event.offset())) {
             changed++;
             problem("the record at offset " + event.offset() + " of partition " + event.partition() + " differs from the acknowledged one");
         }
@@ -160,7 +160,7 @@ final class GroupAudit {
     private int missed() {
         int missed = 0;
         for (int partition = 0; partition < sent.size(); partition++) {
-            Sent values = sent.get(partition);
+            SentRecords values = sent.get(partition);
             for (int number = 0; number < values.count(); number++) {
                 OptionalLong offset = values.offsetOf(number);
                 if (offset.isPresent() && !handled.get(partition).get((int) offset.getAsLong())) {
@@ -172,25 +172,25 @@ final class GroupAudit {
         return missed;
     }
 
-    private int committedAgain(List<Event> inTime) {
-        int again = 0;
+    private int redeliveredAfterCommit(List<Event> chronological) {
+        int redelivered = 0;
         Map<Integer, Long> committed = new HashMap<>();
-        for (Event event : inTime) {
+        for (Event event : chronological) {
             int partition = event.partition();
             if (event.kind() == Kind.COMMITTED) {
                 committed.merge(partition, event.offset(), Math::max);
             } else if (event.kind() == Kind.HANDLED && event.offset() < committed.getOrDefault(partition, 0L)) {
-                again++;
+                redelivered++;
                 problem("offset " + event.offset() + " of partition " + partition + " was handled after "
                         + committed.get(partition) + " had been committed");
             }
         }
-        return again;
+        return redelivered;
     }
 
-    private void problem(String what) {
+    private void problem(String description) {
         if (problems.size() < EXAMPLES_MAX) {
-            problems.add(what);
+            problems.add(description);
         }
     }
 }

@@ -11,20 +11,20 @@ import org.junit.jupiter.api.Test;
 
 /** Checks that the group audit detects every kind of failure. */
 class GroupAuditTest {
-    private final Sent sent = new Sent(0);
+    private final SentRecords sent = new SentRecords(0);
     private final List<Event> first = new ArrayList<>();
     private final List<Event> second = new ArrayList<>();
     private long nanos;
 
     GroupAuditTest() {
         for (int number = 0; number < 4; number++) {
-            assertThat(sent.next()).isEqualTo(Sent.valueOf(0, number));
+            assertThat(sent.next()).isEqualTo(SentRecords.valueOf(0, number));
             sent.acknowledged(number, number);
         }
     }
 
-    private void began(List<Event> member) {
-        member.add(new Event(Kind.BEGAN, nanos++, 0, Event.NONE, Event.NONE));
+    private void assigned(List<Event> member) {
+        member.add(new Event(Kind.ASSIGNED, nanos++, 0, Event.NONE, Event.NONE));
     }
 
     private void handled(List<Event> member, long... offsets) {
@@ -38,78 +38,78 @@ class GroupAuditTest {
         member.add(new Event(Kind.RELEASED, nanos++, 0, Event.NONE, Event.NONE));
     }
 
-    private Findings found() {
+    private Findings findings() {
         return GroupAudit.of(List.of(sent), List.of(first, second));
     }
 
     @Test
     void cleanRebalanceWithoutRedeliveryPasses() {
-        began(first);
+        assigned(first);
         handled(first, 0, 1);
         released(first, 2);
-        began(second);
+        assigned(second);
         handled(second, 2, 3);
-        assertThat(found()).isEqualTo(new Findings(4, 0, 0, 0, 0, 0, 1, 1, 0, List.of()));
-        assertThat(found().isWell()).isTrue();
+        assertThat(findings()).isEqualTo(new Findings(4, 0, 0, 0, 0, 0, 1, 1, 0, List.of()));
+        assertThat(findings().isOk()).isTrue();
     }
 
     @Test
     void uncommittedRecordsMayBeRedelivered() {
-        began(first);
+        assigned(first);
         handled(first, 0, 1);
-        began(second);
+        assigned(second);
         handled(second, 0, 1, 2, 3);
-        assertThat(found().isWell()).isTrue();
-        assertThat(found().again()).isEqualTo(2);
+        assertThat(findings().isOk()).isTrue();
+        assertThat(findings().redelivered()).isEqualTo(2);
     }
 
     @Test
     void detectsRedeliveryAfterCommit() {
-        began(first);
+        assigned(first);
         handled(first, 0, 1);
         released(first, 2);
-        began(second);
+        assigned(second);
         handled(second, 1, 2, 3);
-        assertThat(found().committedAgain()).isEqualTo(1);
-        assertThat(found().isWell()).isFalse();
+        assertThat(findings().redeliveredAfterCommit()).isEqualTo(1);
+        assertThat(findings().isOk()).isFalse();
     }
 
     @Test
     void detectsRecordCommittedButNeverHandled() {
-        began(first);
+        assigned(first);
         handled(first, 0);
         released(first, 2);
-        began(second);
+        assigned(second);
         handled(second, 2, 3);
-        assertThat(found().missed()).isEqualTo(1);
+        assertThat(findings().missed()).isEqualTo(1);
         assertThat(GroupAudit.missing(List.of(sent), List.of(first, second))).isEqualTo(1);
-        assertThat(found().isWell()).isFalse();
+        assertThat(findings().isOk()).isFalse();
     }
 
     @Test
     void detectsOwnerThatSkipsOrRewinds() {
-        began(first);
+        assigned(first);
         handled(first, 0, 2, 1, 3);
-        assertThat(found().disordered()).isEqualTo(3);
-        assertThat(found().isWell()).isFalse();
+        assertThat(findings().outOfOrder()).isEqualTo(3);
+        assertThat(findings().isOk()).isFalse();
     }
 
     @Test
     void reassignedPartitionMayResumeAtAnotherOffset() {
-        began(first);
+        assigned(first);
         handled(first, 0, 1, 2);
-        began(first);
+        assigned(first);
         handled(first, 1, 2, 3);
-        assertThat(found().isWell()).isTrue();
+        assertThat(findings().isOk()).isTrue();
     }
 
     @Test
     void detectsChangedRecord() {
-        began(first);
+        assigned(first);
         handled(first, 0, 1, 2);
         first.add(new Event(Kind.HANDLED, nanos++, 0, 3, Event.NONE));
-        assertThat(found().changed()).isEqualTo(1);
-        assertThat(found().isWell()).isFalse();
+        assertThat(findings().changed()).isEqualTo(1);
+        assertThat(findings().isOk()).isFalse();
     }
 
     @Test

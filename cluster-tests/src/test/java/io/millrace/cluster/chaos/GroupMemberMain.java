@@ -59,7 +59,7 @@ final class GroupMemberMain {
 
     private void run(String bootstrap, String topic, String group) throws InterruptedException {
         ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup(
-                GroupSettings.of(group).withSessionTimeout(SESSION).withAutoCommit(Duration.ofSeconds(1)));
+                GroupSettings.of(group).withSessionTimeout(SESSION).withAutoCommitInterval(Duration.ofSeconds(1)));
         ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
         try (MillraceClient client =
                 MillraceClient.builder().bootstrap(bootstrap).build()) {
@@ -91,10 +91,10 @@ final class GroupMemberMain {
     }
 
     private void handle(ConsumerRecord record) {
-        int partition = record.partition().partition();
+        int partition = record.topicPartition().partition();
         write(new Event(
-                Kind.HANDLED, System.nanoTime(), partition, record.offset(), Sent.numberOf(partition, record.value())));
-        next.put(record.partition(), new OffsetAndMetadata(record.offset() + 1));
+                Kind.HANDLED, System.nanoTime(), partition, record.offset(), SentRecords.numberOf(partition, record.value())));
+        next.put(record.topicPartition(), new OffsetAndMetadata(record.offset() + 1));
     }
 
     private void committed(Map<TopicPartition, OffsetAndMetadata> offsets) {
@@ -121,31 +121,31 @@ final class GroupMemberMain {
         }
 
         @Override
-        public void onAssigned(Set<TopicPartition> partitions) {
-            tell(Kind.BEGAN, partitions);
+        public void onPartitionsAssigned(Set<TopicPartition> partitions) {
+            logEvents(Kind.ASSIGNED, partitions);
         }
 
         @Override
-        public void onRevoked(Set<TopicPartition> partitions) {
+        public void onPartitionsRevoked(Set<TopicPartition> partitions) {
             Map<TopicPartition, OffsetAndMetadata> handled = new HashMap<>(next);
             handled.keySet().retainAll(partitions);
             try {
                 consumer.commitSync(handled);
                 committed(handled);
-                tell(Kind.RELEASED, partitions);
+                logEvents(Kind.RELEASED, partitions);
             } catch (MillraceException e) {
-                tell(Kind.LOST, partitions); // other members will handle some records again
+                logEvents(Kind.LOST, partitions); // other members will handle some records again
             }
             next.keySet().removeAll(partitions);
         }
 
         @Override
-        public void onLost(Set<TopicPartition> partitions) {
-            tell(Kind.LOST, partitions);
+        public void onPartitionsLost(Set<TopicPartition> partitions) {
+            logEvents(Kind.LOST, partitions);
             next.keySet().removeAll(partitions);
         }
 
-        private void tell(Kind kind, Set<TopicPartition> partitions) {
+        private void logEvents(Kind kind, Set<TopicPartition> partitions) {
             long now = System.nanoTime();
             partitions.forEach(partition -> write(new Event(kind, now, partition.partition(), Event.NONE, Event.NONE)));
         }

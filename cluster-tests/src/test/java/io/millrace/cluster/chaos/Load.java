@@ -22,10 +22,10 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class Load implements AutoCloseable {
     private static final String TOPIC = "chaos";
-    private static final long NANOS_A_SECOND = 1_000_000_000;
+    private static final long NANOS_PER_SECOND = 1_000_000_000;
 
     private final MillraceClient client;
-    private final List<Sent> sent = new ArrayList<>();
+    private final List<SentRecords> sent = new ArrayList<>();
     private final List<Gaps> gaps = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
     private final Map<String, Integer> failures = new TreeMap<>();
@@ -36,7 +36,7 @@ final class Load implements AutoCloseable {
         client = MillraceClient.builder().bootstrap(String.join(",", addresses)).build();
         client.admin().createTopic(TOPIC, partitions, replicationFactor);
         for (int partition = 0; partition < partitions; partition++) {
-            sent.add(new Sent(partition));
+            sent.add(new SentRecords(partition));
             gaps.add(new Gaps());
         }
     }
@@ -54,27 +54,27 @@ final class Load implements AutoCloseable {
      *
      * @param recordsPerSecond the total rate of all producers
      */
-    void begin(int recordsPerSecond) {
+    void start(int recordsPerSecond) {
         for (int partition = 0; partition < partitions(); partition++) {
-            int own = partition;
+            int ownPartition = partition;
             Thread thread = new Thread(
-                    () -> produce(own, NANOS_A_SECOND * partitions() / recordsPerSecond), "producer-" + partition);
+                    () -> produce(ownPartition, NANOS_PER_SECOND * partitions() / recordsPerSecond), "producer-" + partition);
             threads.add(thread);
             thread.start();
         }
     }
 
     private void produce(int partition, long intervalNanos) {
-        Sent values = sent.get(partition);
+        SentRecords values = sent.get(partition);
         Gaps times = gaps.get(partition);
         times.begin(System.nanoTime());
         try (Producer producer = client.newProducer()) {
-            long due = System.nanoTime();
+            long nextSendNanos = System.nanoTime();
             while (!stopping) {
-                LockSupport.parkNanos(due - System.nanoTime());
+                LockSupport.parkNanos(nextSendNanos - System.nanoTime());
                 int number = values.count();
                 var unused = producer.send(
-                                ProducerRecord.of(TOPIC, values.next()).toPartition(partition))
+                                ProducerRecord.of(TOPIC, values.next()).withPartition(partition))
                         .whenComplete((position, failure) -> {
                             if (failure == null) {
                                 values.acknowledged(number, position.offset());
@@ -84,7 +84,7 @@ final class Load implements AutoCloseable {
                             }
                         });
                 // After an outage, resume at the normal rate without catching up.
-                due = Math.max(due + intervalNanos, System.nanoTime() - intervalNanos);
+                nextSendNanos = Math.max(nextSendNanos + intervalNanos, System.nanoTime() - intervalNanos);
             }
         }
     }
@@ -93,7 +93,7 @@ final class Load implements AutoCloseable {
         Throwable cause =
                 thrown instanceof CompletionException && thrown.getCause() != null ? thrown.getCause() : thrown;
         String reason =
-                cause instanceof MillraceException failure ? failure.reason().name() : cause.toString();
+                cause instanceof MillraceException failure ? failure.errorCode().name() : cause.toString();
         synchronized (failures) {
             failures.merge(reason, 1, Integer::sum);
         }
@@ -107,21 +107,21 @@ final class Load implements AutoCloseable {
     }
 
     int sent() {
-        return sent.stream().mapToInt(Sent::count).sum();
+        return sent.stream().mapToInt(SentRecords::count).sum();
     }
 
     int acknowledged() {
-        return sent.stream().mapToInt(Sent::acknowledged).sum();
+        return sent.stream().mapToInt(SentRecords::acknowledged).sum();
     }
 
     /** Returns the records sent to each partition. */
-    List<Sent> sentByPartition() {
+    List<SentRecords> sentByPartition() {
         return List.copyOf(sent);
     }
 
     /** Returns the number of acknowledged records of each partition. */
     List<Integer> acknowledgedByPartition() {
-        return sent.stream().map(Sent::acknowledged).toList();
+        return sent.stream().map(SentRecords::acknowledged).toList();
     }
 
     /** Waits until each partition has acknowledged the given number of additional records. */
@@ -156,7 +156,7 @@ final class Load implements AutoCloseable {
     }
 
     /** Stops sending, and waits until every send has been acknowledged or has failed. */
-    void end() throws InterruptedException {
+    void stop() throws InterruptedException {
         stopping = true;
         for (Thread thread : threads) {
             thread.join();
@@ -164,11 +164,11 @@ final class Load implements AutoCloseable {
     }
 
     /** Asserts that no record failed or was lost, duplicated or reordered. Call this after sending has stopped. */
-    void assertAllIsWell() {
+    void assertAuditPasses() {
         assertThat(failures()).isEmpty();
         for (int partition = 0; partition < partitions(); partition++) {
             Audit.Findings found = audit(partition);
-            assertThat(found.isWell()).as("partition %s: %s", partition, found).isTrue();
+            assertThat(found.isOk()).as("partition %s: %s", partition, found).isTrue();
         }
     }
 

@@ -10,7 +10,7 @@ import io.millrace.client.admin.Admin;
 import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.cluster.ProcessCluster;
 import java.net.http.HttpResponse;
@@ -36,7 +36,7 @@ class LostBrokersTest {
     private static final int RECORDS_PER_SECOND = 200;
     private static final int VOTERS = 3;
     private static final int DRAINED = 4;
-    private static final Duration ASKED_FOR = Duration.ofSeconds(5);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(5);
 
     private long phaseNanos = System.nanoTime();
 
@@ -46,37 +46,37 @@ class LostBrokersTest {
             // The controller runs on the oldest member, and this test needs it on one of the first three.
             cluster.startAll(List.of(1, 2, 3));
             cluster.startAll(List.of(DRAINED));
-            told("start");
+            logPhase("start");
             try (Load load = new Load(cluster.addresses(), PARTITIONS, 3);
                     MillraceClient client = connect(cluster.addresses())) {
                 Admin admin = client.admin();
-                load.begin(RECORDS_PER_SECOND);
+                load.start(RECORDS_PER_SECOND);
                 load.awaitAcknowledged(20);
 
                 int first = cluster.awaitController();
-                int ruling = aDrainIsFinishedByTheNextController(cluster, admin, first, directory.resolve("drain.out"));
-                told("drain, with the controller killed");
-                aDrainedBrokerMayGoWithoutAnybodyNoticing(cluster, admin);
+                int controller = verifyNextControllerFinishesDrain(cluster, admin, first, directory.resolve("drain.out"));
+                logPhase("drain, with the controller killed");
+                verifyDrainedBrokerCanBeDecommissioned(cluster, admin);
                 load.awaitAcknowledged(20);
                 admin.createTopic("alone", 1, VOTERS);
                 assertThat(produceAlone(cluster, "acknowledged\n").exitCode()).isZero();
                 cluster.start(DRAINED);
                 cluster.awaitReady(DRAINED);
-                told("decommission and rejoin");
+                logPhase("decommission and rejoin");
 
-                int lost = 1 + 2 + 3 - ruling - first;
-                theReplicasOfALostBrokerAreMadeAnew(cluster, admin, lost);
-                assertThat(decisions(cluster, ruling)).doesNotContain("broker " + first + " is lost");
-                told("replacement");
+                int lost = 1 + 2 + 3 - controller - first;
+                verifyLostReplicasAreReplaced(cluster, admin, lost);
+                assertThat(decisions(cluster, controller)).doesNotContain("broker " + first + " is lost");
+                logPhase("replacement");
                 load.awaitAcknowledged(20);
 
-                withoutMetadataQuorumAllGoesOnButChanges(cluster, load, ruling, first);
-                told("no quorum");
-                load.end();
+                verifyOnlyChangesFailWithoutMetadataQuorum(cluster, load, controller, first);
+                logPhase("no quorum");
+                load.stop();
 
                 cluster.kill(DRAINED);
-                aLeaderAloneAcknowledgesNothing(cluster);
-                told("single broker");
+                verifyLoneLeaderAcknowledgesNothing(cluster);
+                logPhase("single broker");
                 for (int broker : List.of(lost, first, DRAINED)) {
                     cluster.start(broker);
                 }
@@ -93,8 +93,8 @@ class LostBrokersTest {
                 ProcessCluster.await(
                         "the replaced broker has deleted its replicas",
                         () -> cluster.replicaDirectories(lost, Load.topic()) == 0);
-                load.assertAllIsWell();
-                told("recovery");
+                load.assertAuditPasses();
+                logPhase("recovery");
             }
         }
     }
@@ -108,9 +108,9 @@ class LostBrokersTest {
     }
 
     /** Kills the controller during a drain. Its broker returns before its own replicas would be replaced. */
-    private static int aDrainIsFinishedByTheNextController(ProcessCluster cluster, Admin admin, int first, Path output)
+    private static int verifyNextControllerFinishesDrain(ProcessCluster cluster, Admin admin, int first, Path output)
             throws Exception {
-        assertThat(listed(admin, DRAINED).replicas())
+        assertThat(listingOf(admin, DRAINED).replicas())
                 .as("the replicas to reassign, one at a time")
                 .isGreaterThan(2);
         Process drain = cluster.spawn(output, "broker", "drain", "" + DRAINED);
@@ -134,10 +134,10 @@ class LostBrokersTest {
         return next;
     }
 
-    private static void aDrainedBrokerMayGoWithoutAnybodyNoticing(ProcessCluster cluster, Admin admin)
+    private static void verifyDrainedBrokerCanBeDecommissioned(ProcessCluster cluster, Admin admin)
             throws Exception {
         assertThat(admin.listReassignments()).isEmpty();
-        assertThat(listed(admin, DRAINED).leaders()).isZero();
+        assertThat(listingOf(admin, DRAINED).leaders()).isZero();
         ProcessCluster.await(
                 "the drained broker's files are deleted", () -> cluster.replicaDirectories(DRAINED, Load.topic(), "__groups") == 0);
         assertThat(cluster.stop(DRAINED)).isZero();
@@ -155,41 +155,41 @@ class LostBrokersTest {
      * Kills a broker and checks that its replicas are recreated on the only empty broker. The settings are first
      * changed so that all reassignments start soon and together.
      */
-    private static void theReplicasOfALostBrokerAreMadeAnew(ProcessCluster cluster, Admin admin, int lost)
+    private static void verifyLostReplicasAreReplaced(ProcessCluster cluster, Admin admin, int lost)
             throws Exception {
-        int replicas = listed(admin, lost).replicas();
+        int replicas = listingOf(admin, lost).replicas();
         assertThat(replicas).isGreaterThanOrEqualTo(PARTITIONS);
         ProcessCluster.Result set =
                 cluster.run("broker", "config", "set", "--all", "replica-replacement-delay=1s", "reassignment.max-per-broker=10");
         assertThat(set.exitCode()).as(set.err()).isZero();
         cluster.kill(lost);
         ProcessCluster.await("replicas are replaced", () -> admin.listReassignments().stream()
-                .anyMatch(move -> move.cause() == PartitionReassignment.Cause.BROKER_LOST));
+                .anyMatch(reassignment -> reassignment.cause() == PartitionReassignment.Cause.BROKER_LOST));
         ProcessCluster.await(
                 "broker " + lost + " has no replicas",
-                () -> listed(admin, lost).replicas() == 0
+                () -> listingOf(admin, lost).replicas() == 0
                         && admin.listReassignments().isEmpty());
-        assertThat(listed(admin, DRAINED).replicas()).isEqualTo(replicas);
+        assertThat(listingOf(admin, DRAINED).replicas()).isEqualTo(replicas);
         ProcessCluster.await(
                 "the lost voter is replaced",
-                () -> listed(admin, DRAINED).votesOnMetadata()
-                        && !listed(admin, lost).votesOnMetadata());
+                () -> listingOf(admin, DRAINED).metadataVoter()
+                        && !listingOf(admin, lost).metadataVoter());
         admin.alterBrokerConfig(OptionalInt.empty(), Map.of(), List.of("replica-replacement-delay"));
     }
 
     /** Every partition keeps two of its three replicas, but only one of the two metadata voters remains. */
-    private static void withoutMetadataQuorumAllGoesOnButChanges(
-            ProcessCluster cluster, Load load, int ruling, int second) throws Exception {
+    private static void verifyOnlyChangesFailWithoutMetadataQuorum(
+            ProcessCluster cluster, Load load, int controller, int second) throws Exception {
         ProcessCluster.Result removed = cluster.administer("cluster", "voters", "remove", "" + DRAINED);
         assertThat(removed.exitCode()).as(removed.err()).isZero();
         cluster.kill(second);
         load.awaitAcknowledged(20);
 
-        try (MillraceClient one = connectTo(cluster, ruling);
+        try (MillraceClient one = connectTo(cluster, controller);
                 MillraceClient other = connectTo(cluster, DRAINED)) {
-            var refusals = Stream.of(one, other)
+            var failures = Stream.of(one, other)
                     .map(client -> CompletableFuture.supplyAsync(
-                            () -> refusalToCreate(client.admin()), task -> new Thread(task, "asker").start()))
+                            () -> createTopicFailure(client.admin()), task -> new Thread(task, "asker").start()))
                     .toList();
             for (Admin admin : List.of(one.admin(), other.admin())) {
                 assertThat(admin.describeCluster().brokers()).hasSize(4);
@@ -199,9 +199,9 @@ class LostBrokersTest {
                 assertThat(admin.listBrokers())
                         .filteredOn(BrokerListing::alive)
                         .extracting(BrokerListing::id)
-                        .contains(ruling, DRAINED);
+                        .contains(controller, DRAINED);
             }
-            for (int broker : List.of(ruling, DRAINED)) {
+            for (int broker : List.of(controller, DRAINED)) {
                 for (String page : List.of("brokers", "topics", "topics/" + Load.topic(), "controller")) {
                     assertThat(cluster.get(broker, "/api/v1/" + page))
                             .as(page)
@@ -209,14 +209,14 @@ class LostBrokersTest {
                             .contains(200);
                 }
             }
-            for (CompletableFuture<MillraceException> refusal : refusals) {
+            for (CompletableFuture<MillraceException> failure : failures) {
                 // The outcome is unknown if the metadata leader had already appended the request when it lost its
                 // quorum. There is no response if the client times out just before it arrives.
-                assertThat(refusal.join().reason())
+                assertThat(failure.join().errorCode())
                         .isIn(
-                                FailureReason.CONTROLLER_UNAVAILABLE,
-                                FailureReason.OUTCOME_UNKNOWN,
-                                FailureReason.NO_RESPONSE);
+                                ErrorCode.CONTROLLER_UNAVAILABLE,
+                                ErrorCode.OUTCOME_UNKNOWN,
+                                ErrorCode.NO_RESPONSE);
             }
         }
     }
@@ -224,26 +224,26 @@ class LostBrokersTest {
     private static MillraceClient connectTo(ProcessCluster cluster, int broker) {
         return MillraceClient.builder()
                 .bootstrap(cluster.addresses().get(broker - 1))
-                .timeout(ASKED_FOR)
+                .timeout(REQUEST_TIMEOUT)
                 .build();
     }
 
-    private static MillraceException refusalToCreate(Admin admin) {
+    private static MillraceException createTopicFailure(Admin admin) {
         return catchThrowableOfType(MillraceException.class, () -> admin.createTopic("refused", 1, 1));
     }
 
-    private static BrokerListing listed(Admin admin, int broker) {
+    private static BrokerListing listingOf(Admin admin, int broker) {
         return admin.listBrokers().stream()
                 .filter(listing -> listing.id() == broker)
                 .findFirst()
                 .orElseThrow();
     }
 
-    private static void aLeaderAloneAcknowledgesNothing(ProcessCluster cluster) throws Exception {
-        ProcessCluster.Result refused = produceAlone(cluster, "not acknowledged\n");
-        assertThat(refused.exitCode()).isEqualTo(1);
+    private static void verifyLoneLeaderAcknowledgesNothing(ProcessCluster cluster) throws Exception {
+        ProcessCluster.Result rejected = produceAlone(cluster, "not acknowledged\n");
+        assertThat(rejected.exitCode()).isEqualTo(1);
         // The reason depends on timing: either there is no leader, or the outcome is unknown.
-        assertThat(refused.err())
+        assertThat(rejected.err())
                 .contains("0 records acknowledged", "1 record not acknowledged", "line 1 was not acknowledged: ");
     }
 
@@ -257,7 +257,7 @@ class LostBrokersTest {
                 cluster.write(lines).toString());
     }
 
-    private void told(String phase) {
+    private void logPhase(String phase) {
         long now = System.nanoTime();
         System.out.printf("lost brokers: %s took %.1f s%n", phase, (now - phaseNanos) / 1e9);
         phaseNanos = now;

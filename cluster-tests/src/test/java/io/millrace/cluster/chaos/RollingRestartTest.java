@@ -7,7 +7,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
-import io.millrace.client.consumer.ResetPolicy;
+import io.millrace.client.consumer.OffsetResetStrategy;
 import io.millrace.cluster.ProcessCluster;
 import io.millrace.protocol.TopicPartition;
 import java.io.IOException;
@@ -31,8 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class RollingRestartTest {
     private static final int PARTITIONS = 12;
-    private static final int RECORDS_A_SECOND = 600;
-    private static final Pattern HANDED_OVER = Pattern.compile("Transferred leadership of (\\d+) of (\\d+) Raft groups");
+    private static final int RECORDS_PER_SECOND = 600;
+    private static final Pattern TRANSFERRED = Pattern.compile("Transferred leadership of (\\d+) of (\\d+) Raft groups");
 
     @Test
     void rollingRestartCausesNoLossDuplicatesOrFailedSends(@TempDir Path directory) throws IOException, InterruptedException {
@@ -45,26 +45,26 @@ class RollingRestartTest {
                 Map<TopicPartition, Long> handled = new ConcurrentHashMap<>();
                 CompletableFuture<Void> reader = CompletableFuture.runAsync(
                         () -> handle(client, reading, handled), task -> new Thread(task, "reader").start());
-                load.begin(RECORDS_A_SECOND);
-                long begunNanos = System.nanoTime();
+                load.start(RECORDS_PER_SECOND);
+                long startNanos = System.nanoTime();
                 for (int broker = 1; broker <= 3; broker++) {
                     load.awaitAcknowledged(1);
                     assertThat(cluster.stop(broker))
                             .as("exit code of broker %s", broker)
                             .isZero();
-                    assertHandedOver(cluster, broker);
+                    assertLeadershipTransferred(cluster, broker);
                     cluster.start(broker);
                     cluster.awaitReady(broker);
                     awaitReplicated(cluster);
                 }
                 load.awaitAcknowledged(1);
-                long endedNanos = System.nanoTime();
-                load.end();
+                long endNanos = System.nanoTime();
+                load.stop();
                 System.out.printf(
                         "rolling restart: %d records in %.0f s; longest gap without an acknowledgment: %.0f ms%n",
                         load.acknowledged(),
-                        (endedNanos - begunNanos) / 1e9,
-                        load.longestGapMillis(begunNanos, endedNanos));
+                        (endNanos - startNanos) / 1e9,
+                        load.longestGapMillis(startNanos, endNanos));
                 ProcessCluster.await(
                         "all records are consumed",
                         () -> reader.isDone()
@@ -75,7 +75,7 @@ class RollingRestartTest {
                 reading.set(false);
                 reader.join();
                 assertThat(load.acknowledged()).isEqualTo(load.sent());
-                load.assertAllIsWell();
+                load.assertAuditPasses();
             }
         }
     }
@@ -86,13 +86,13 @@ class RollingRestartTest {
      */
     private static void handle(MillraceClient client, AtomicBoolean reading, Map<TopicPartition, Long> handled) {
         try (Consumer consumer =
-                client.newConsumer(ConsumerSettings.DEFAULT.withGroup("readers").withReset(ResetPolicy.EARLIEST))) {
+                client.newConsumer(ConsumerSettings.DEFAULT.withGroup("readers").withAutoOffsetReset(OffsetResetStrategy.EARLIEST))) {
             consumer.subscribe(List.of(Load.topic()));
             while (reading.get()) {
                 for (ConsumerRecord record : consumer.poll(Duration.ofMillis(100))) {
-                    Long next = handled.getOrDefault(record.partition(), 0L);
-                    assertThat(record.offset()).as("of %s", record.partition()).isEqualTo(next);
-                    handled.put(record.partition(), next + 1);
+                    Long next = handled.getOrDefault(record.topicPartition(), 0L);
+                    assertThat(record.offset()).as("of %s", record.topicPartition()).isEqualTo(next);
+                    handled.put(record.topicPartition(), next + 1);
                 }
             }
         }
@@ -106,21 +106,21 @@ class RollingRestartTest {
         ProcessCluster.await("no replica is behind", () -> {
             int controller = cluster.awaitController();
             return cluster.get(controller, "/api/v1/controller")
-                    .filter(answer -> answer.statusCode() == 200)
-                    .filter(answer -> answer.body().contains("\"underReplicated\" : 0,")
-                            && answer.body().contains("\"offlinePartitions\" : 0,"))
+                    .filter(response -> response.statusCode() == 200)
+                    .filter(response -> response.body().contains("\"underReplicated\" : 0,")
+                            && response.body().contains("\"offlinePartitions\" : 0,"))
                     .isPresent();
         });
     }
 
-    private static void assertHandedOver(ProcessCluster cluster, int broker) throws IOException {
+    private static void assertLeadershipTransferred(ProcessCluster cluster, int broker) throws IOException {
         String output = Files.readString(cluster.outputOf(broker));
-        Matcher said = HANDED_OVER.matcher(output);
-        assertThat(said.find())
+        Matcher matcher = TRANSFERRED.matcher(output);
+        assertThat(matcher.find())
                 .as("the shutdown log of broker %s: %s", broker, output)
                 .isTrue();
-        System.out.printf("broker %d: %s%n", broker, said.group());
+        System.out.printf("broker %d: %s%n", broker, matcher.group());
         // Normally all leaderships are transferred, but a stalled machine may miss some.
-        assertThat(Integer.parseInt(said.group(1))).as(said.group()).isGreaterThan(Integer.parseInt(said.group(2)) / 2);
+        assertThat(Integer.parseInt(matcher.group(1))).as(matcher.group()).isGreaterThan(Integer.parseInt(matcher.group(2)) / 2);
     }
 }

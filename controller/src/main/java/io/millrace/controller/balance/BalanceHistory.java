@@ -19,7 +19,7 @@ public record BalanceHistory(
         movedMillis = Map.copyOf(movedMillis);
     }
 
-    public static BalanceHistory begunAt(long nowMillis) {
+    public static BalanceHistory startedAt(long nowMillis) {
         return new BalanceHistory(false, nowMillis, Long.MIN_VALUE, Map.of());
     }
 
@@ -33,15 +33,15 @@ public record BalanceHistory(
         return new BalanceHistory(balancing, brokersChangedMillis, nowMillis, more);
     }
 
-    BalanceHistory after(boolean uneven, long forgottenBeforeMillis) {
+    BalanceHistory afterCycle(boolean unbalanced, long cooldownCutoffMillis) {
         Map<PartitionId, Long> kept = movedMillis.entrySet().stream()
-                .filter(moved -> moved.getValue() > forgottenBeforeMillis)
+                .filter(moved -> moved.getValue() > cooldownCutoffMillis)
                 .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
-        return new BalanceHistory(uneven, brokersChangedMillis, lastMoveMillis, kept);
+        return new BalanceHistory(unbalanced, brokersChangedMillis, lastMoveMillis, kept);
     }
 
-    boolean stays(PartitionId partition, long forgottenBeforeMillis) {
+    boolean isInCooldown(PartitionId partition, long cooldownCutoffMillis) {
         Long moved = movedMillis.get(partition);
-        return moved != null && moved > forgottenBeforeMillis;
+        return moved != null && moved > cooldownCutoffMillis;
     }
 }

@@ -11,7 +11,7 @@ package io.millrace.controller.balance;
  * @param reportAgeMillisMax the age at which a load report is too stale to use
  */
 public record BalancerSettings(
-        double threshold, int movesMax, long settleMillis, long stayMillis, long reportAgeMillisMax) {
+        double threshold, int movesMax, long settleMillis, long cooldownMillis, long reportAgeMillisMax) {
     public static final BalancerSettings DEFAULT = new BalancerSettings(0.15, 3, 30_000, 300_000, 20_000);
 
     /**
@@ -21,10 +21,10 @@ public record BalancerSettings(
     static final double MARGIN = 0.05;
 
     /** With ten thousand partitions, planning more transfers would block the controller for seconds. */
-    private static final int MOVES_BY_HAND_MAX = 1_000;
+    private static final int MANUAL_MOVES_MAX = 1_000;
 
     /** The fraction of {@link #threshold} at which balancing stops. */
-    static final double ENOUGH = 1.0 / 3;
+    static final double STOP_FRACTION = 1.0 / 3;
 
     /** @throws IllegalArgumentException if a value is out of range */
     public BalancerSettings {
@@ -38,7 +38,7 @@ public record BalancerSettings(
      * Returns the settings for a manual rebalance, which balances as far as possible in one plan. It still transfers
      * nothing during a fault.
      */
-    public BalancerSettings byHand() {
-        return new BalancerSettings(MARGIN, MOVES_BY_HAND_MAX, 0, 0, reportAgeMillisMax);
+    public BalancerSettings forManualRebalance() {
+        return new BalancerSettings(MARGIN, MANUAL_MOVES_MAX, 0, 0, reportAgeMillisMax);
     }
 }

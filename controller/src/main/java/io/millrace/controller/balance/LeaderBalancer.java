@@ -47,9 +47,9 @@ public final class LeaderBalancer {
      */
     public record Plan(
             List<LeaderMove> moves,
-            Optional<String> obstacle,
-            NavigableMap<Integer, Double> carried,
-            NavigableMap<Integer, Double> carriedAfter,
+            Optional<String> blockedReason,
+            NavigableMap<Integer, Double> loads,
+            NavigableMap<Integer, Double> loadsAfter,
             BalanceHistory history) {
         public Plan {
             moves = List.copyOf(moves);
@@ -63,80 +63,80 @@ public final class LeaderBalancer {
      * @param preferred the preferred leader once any reassignment has completed
      */
     private record Candidate(
-            String topic, PartitionId id, int leader, List<Integer> heirs, int preferred, double weight) {}
+            String topic, PartitionId id, int leader, List<Integer> targets, int preferred, double weight) {}
 
     private record Step(Candidate partition, int to, double gain) {}
 
-    private final Situation situation;
+    private final BalancerInput input;
     private final BalanceHistory history;
     private final BalancerSettings settings;
-    private final long stayedSinceMillis;
-    private final NavigableMap<Integer, Double> carried = new TreeMap<>();
+    private final long cooldownCutoffMillis;
+    private final NavigableMap<Integer, Double> loads = new TreeMap<>();
     private final List<Candidate> movable = new ArrayList<>();
 
-    private LeaderBalancer(Situation situation, BalanceHistory history, BalancerSettings settings) {
-        this.situation = situation;
+    private LeaderBalancer(BalancerInput input, BalanceHistory history, BalancerSettings settings) {
+        this.input = input;
         this.history = history;
         this.settings = settings;
-        this.stayedSinceMillis = situation.nowMillis() - settings.stayMillis();
+        this.cooldownCutoffMillis = input.nowMillis() - settings.cooldownMillis();
     }
 
     /** Returns the plan for one cycle. The result is deterministic. */
-    public static Plan plan(Situation situation, BalanceHistory history, BalancerSettings settings) {
-        return new LeaderBalancer(situation, history, settings).plan();
+    public static Plan plan(BalancerInput input, BalanceHistory history, BalancerSettings settings) {
+        return new LeaderBalancer(input, history, settings).plan();
     }
 
     private Plan plan() {
-        Map<PartitionId, Situation.Led> led = situation.led();
-        Optional<String> obstacle = obstacle(led);
-        if (obstacle.isPresent()) {
+        Map<PartitionId, BalancerInput.LeaderReport> led = input.leaders();
+        Optional<String> blockedReason = blockedReason(led);
+        if (blockedReason.isPresent()) {
             return new Plan(
                     List.of(),
-                    obstacle,
+                    blockedReason,
                     new TreeMap<>(),
                     new TreeMap<>(),
-                    history.after(history.balancing(), stayedSinceMillis));
+                    history.afterCycle(history.balancing(), cooldownCutoffMillis));
         }
-        weigh(led);
+        computeLoads(led);
         NavigableMap<Integer, Double> before = relativeToMean();
-        double limit = settings.threshold() * (history.balancing() ? BalancerSettings.ENOUGH : 1);
+        double limit = settings.threshold() * (history.balancing() ? BalancerSettings.STOP_FRACTION : 1);
         List<LeaderMove> moves = new ArrayList<>();
-        boolean uneven = imbalance() > limit;
-        while (uneven && moves.size() < settings.movesMax()) {
-            Optional<Step> best = best();
+        boolean unbalanced = imbalance() > limit;
+        while (unbalanced && moves.size() < settings.movesMax()) {
+            Optional<Step> best = bestStep();
             if (best.isEmpty()) {
-                uneven = false; // no transfer improves the balance
+                unbalanced = false; // no transfer improves the balance
             } else {
-                moves.add(take(best.get()));
-                uneven = imbalance() > settings.threshold() * BalancerSettings.ENOUGH;
+                moves.add(applyStep(best.get()));
+                unbalanced = imbalance() > settings.threshold() * BalancerSettings.STOP_FRACTION;
             }
         }
-        return new Plan(moves, Optional.empty(), before, relativeToMean(), history.after(uneven, stayedSinceMillis));
+        return new Plan(moves, Optional.empty(), before, relativeToMean(), history.afterCycle(unbalanced, cooldownCutoffMillis));
     }
 
     // Blocking conditions
 
-    private Optional<String> obstacle(Map<PartitionId, Situation.Led> led) {
-        for (int broker : holders()) {
-            if (!situation.alive().contains(broker)) {
+    private Optional<String> blockedReason(Map<PartitionId, BalancerInput.LeaderReport> led) {
+        for (int broker : brokersWithReplicas()) {
+            if (!input.alive().contains(broker)) {
                 return Optional.of("broker " + broker + " cannot be reached");
             }
         }
         long settledMillis = history.brokersChangedMillis() + settings.settleMillis();
-        if (situation.nowMillis() < settledMillis) {
+        if (input.nowMillis() < settledMillis) {
             return Optional.of("a broker joined or left recently");
         }
-        for (int broker : holders()) {
-            LoadReport report = situation.reports().get(broker);
+        for (int broker : brokersWithReplicas()) {
+            LoadReport report = input.reports().get(broker);
             if (report == null
                     || report.receivedMillis() <= history.lastMoveMillis()
-                    || report.receivedMillis() < situation.nowMillis() - settings.reportAgeMillisMax()) {
+                    || report.receivedMillis() < input.nowMillis() - settings.reportAgeMillisMax()) {
                 return Optional.of("broker " + broker + " has not reported its load recently");
             }
         }
-        for (TopicMetadata topic : situation.metadata().topics().values()) {
+        for (TopicMetadata topic : input.metadata().topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                Situation.Led known = led.get(new PartitionId(topic.id(), partition));
+                BalancerInput.LeaderReport known = led.get(new PartitionId(topic.id(), partition));
                 if (known == null) {
                     return Optional.of("partition " + topic.name() + "-" + partition + " has no leader");
                 } else if (known.load().behind() > 0) {
@@ -148,26 +148,26 @@ public final class LeaderBalancer {
     }
 
     /** Returns the brokers that host at least one replica. */
-    private NavigableSet<Integer> holders() {
-        NavigableSet<Integer> holders = new TreeSet<>();
-        situation.metadata().topics().values().forEach(topic -> topic.partitions()
-                .forEach(holders::addAll));
-        return holders;
+    private NavigableSet<Integer> brokersWithReplicas() {
+        NavigableSet<Integer> brokersWithReplicas = new TreeSet<>();
+        input.metadata().topics().values().forEach(topic -> topic.partitions()
+                .forEach(brokersWithReplicas::addAll));
+        return brokersWithReplicas;
     }
 
     // Weights
 
-    private void weigh(Map<PartitionId, Situation.Led> led) {
-        Set<Integer> full = situation.withFullDisk();
-        for (int broker : holders()) {
-            if (!situation.draining().contains(broker) && !full.contains(broker)) {
-                carried.put(broker, 0.0);
+    private void computeLoads(Map<PartitionId, BalancerInput.LeaderReport> led) {
+        Set<Integer> full = input.brokersWithFullDisk();
+        for (int broker : brokersWithReplicas()) {
+            if (!input.draining().contains(broker) && !full.contains(broker)) {
+                loads.put(broker, 0.0);
             }
         }
         double bytesIn = 0;
         double bytesOut = 0;
         double requests = 0;
-        for (Situation.Led one : led.values()) {
+        for (BalancerInput.LeaderReport one : led.values()) {
             bytesIn += one.load().bytesInPerSecond();
             bytesOut += one.load().bytesOutPerSecond();
             requests += one.load().requestsPerSecond();
@@ -175,11 +175,11 @@ public final class LeaderBalancer {
         bytesIn = Math.max(bytesIn, BYTES_PER_SECOND_MIN);
         bytesOut = Math.max(bytesOut, BYTES_PER_SECOND_MIN);
         requests = Math.max(requests, REQUESTS_PER_SECOND_MIN);
-        for (TopicMetadata topic : situation.metadata().topics().values()) {
+        for (TopicMetadata topic : input.metadata().topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 PartitionId id = new PartitionId(topic.id(), partition);
-                Situation.Led known = led.get(id);
-                if (known == null || !carried.containsKey(known.broker())) {
+                BalancerInput.LeaderReport known = led.get(id);
+                if (known == null || !loads.containsKey(known.broker())) {
                     continue;
                 }
                 double weight = 1.0 / led.size()
@@ -187,38 +187,38 @@ public final class LeaderBalancer {
                                         + known.load().bytesOutPerSecond() / bytesOut
                                         + known.load().requestsPerSecond() / requests)
                                 / 3;
-                carried.merge(known.broker(), weight, Double::sum);
-                if (!history.stays(id, stayedSinceMillis)) {
-                    List<Integer> wanted = topic.wanted(partition);
-                    List<Integer> heirs = topic.replicas(partition).stream()
-                            .filter(wanted::contains)
+                loads.merge(known.broker(), weight, Double::sum);
+                if (!history.isInCooldown(id, cooldownCutoffMillis)) {
+                    List<Integer> targetReplicas = topic.targetReplicas(partition);
+                    List<Integer> targets = topic.replicas(partition).stream()
+                            .filter(targetReplicas::contains)
                             .toList();
-                    movable.add(new Candidate(topic.name(), id, known.broker(), heirs, wanted.get(0), weight));
+                    movable.add(new Candidate(topic.name(), id, known.broker(), targets, targetReplicas.get(0), weight));
                 }
             }
         }
     }
 
     private double capacityOf(int broker) {
-        return situation
+        return input
                 .metadata()
                 .broker(broker)
                 .map(BrokerRegistration::capacity)
-                .orElse(BrokerRegistration.CAPACITY_USUAL);
+                .orElse(BrokerRegistration.DEFAULT_CAPACITY);
     }
 
     /** Returns the mean load per unit of capacity. */
     private double mean() {
-        double all = carried.values().stream().mapToDouble(Double::doubleValue).sum();
+        double all = loads.values().stream().mapToDouble(Double::doubleValue).sum();
         double capacity =
-                carried.keySet().stream().mapToDouble(this::capacityOf).sum();
-        return carried.isEmpty() ? 0 : all / capacity;
+                loads.keySet().stream().mapToDouble(this::capacityOf).sum();
+        return loads.isEmpty() ? 0 : all / capacity;
     }
 
     private NavigableMap<Integer, Double> relativeToMean() {
         double mean = mean();
         NavigableMap<Integer, Double> relative = new TreeMap<>();
-        carried.forEach((broker, weight) -> relative.put(broker, mean == 0 ? 1 : weight / capacityOf(broker) / mean));
+        loads.forEach((broker, weight) -> relative.put(broker, mean == 0 ? 1 : weight / capacityOf(broker) / mean));
         return relative;
     }
 
@@ -232,19 +232,19 @@ public final class LeaderBalancer {
 
     // Transfers
 
-    private Optional<Step> best() {
+    private Optional<Step> bestStep() {
         double margin = BalancerSettings.MARGIN * mean();
         Step best = null;
         for (Candidate partition : movable) {
-            Double giver = carried.get(partition.leader());
-            for (int to : partition.heirs()) {
-                Double taker = carried.get(to);
-                if (giver == null || taker == null || to == partition.leader()) {
+            Double sourceLoad = loads.get(partition.leader());
+            for (int to : partition.targets()) {
+                Double targetLoad = loads.get(to);
+                if (sourceLoad == null || targetLoad == null || to == partition.leader()) {
                     continue;
                 }
                 double perCapacity = (1 / capacityOf(partition.leader()) + 1 / capacityOf(to)) / 2;
-                double difference = giver / capacityOf(partition.leader())
-                        - taker / capacityOf(to)
+                double difference = sourceLoad / capacityOf(partition.leader())
+                        - targetLoad / capacityOf(to)
                         - partition.weight() * perCapacity;
                 if (difference < margin) {
                     continue;
@@ -266,11 +266,11 @@ public final class LeaderBalancer {
         return partition.leader() == partition.preferred() ? 1 / PREFERENCE : 1;
     }
 
-    private LeaderMove take(Step step) {
+    private LeaderMove applyStep(Step step) {
         Candidate partition = step.partition();
         NavigableMap<Integer, Double> before = relativeToMean();
-        carried.merge(partition.leader(), -partition.weight(), Double::sum);
-        carried.merge(step.to(), partition.weight(), Double::sum);
+        loads.merge(partition.leader(), -partition.weight(), Double::sum);
+        loads.merge(step.to(), partition.weight(), Double::sum);
         movable.remove(partition);
         return new LeaderMove(
                 partition.topic(),

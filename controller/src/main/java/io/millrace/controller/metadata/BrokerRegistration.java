@@ -16,11 +16,11 @@ import java.util.Optional;
  */
 public record BrokerRegistration(
         int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack, double capacity) {
-    public static final double CAPACITY_USUAL = 1;
+    public static final double DEFAULT_CAPACITY = 1;
 
     /** Creates a registration with the default capacity. */
     public BrokerRegistration(int brokerId, String directoryId, Endpoint client, Endpoint http, Optional<String> rack) {
-        this(brokerId, directoryId, client, http, rack, CAPACITY_USUAL);
+        this(brokerId, directoryId, client, http, rack, DEFAULT_CAPACITY);
     }
 
     /** Returns why the registration is invalid, or empty if it is valid. */
@@ -31,10 +31,10 @@ public record BrokerRegistration(
         if (directoryId.isBlank()) {
             return Optional.of("broker " + brokerId + " has no data directory id");
         }
-        if (!client.isSane()) {
+        if (!client.isValid()) {
             return Optional.of("broker " + brokerId + " has an invalid client endpoint '" + client + "'");
         }
-        if (!http.isSane()) {
+        if (!http.isValid()) {
             return Optional.of("broker " + brokerId + " has an invalid HTTP endpoint '" + http + "'");
         }
         if (!(capacity > 0 && capacity < Double.POSITIVE_INFINITY)) {

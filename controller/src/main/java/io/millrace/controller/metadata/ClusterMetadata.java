@@ -97,11 +97,11 @@ public record ClusterMetadata(
     }
 
     /** Returns whether the report refers to the partition's current, unfinished reassignment. */
-    public boolean isOpen(MetadataCommand.PartitionReassigned done) {
-        return topic(done.topic()).filter(topic -> isOpen(topic, done)).isPresent();
+    public boolean isPending(MetadataCommand.PartitionReassigned done) {
+        return topic(done.topic()).filter(topic -> isPending(topic, done)).isPresent();
     }
 
-    private static boolean isOpen(TopicMetadata topic, MetadataCommand.PartitionReassigned done) {
+    private static boolean isPending(TopicMetadata topic, MetadataCommand.PartitionReassigned done) {
         return topic.id() == done.topicId()
                 && topic.reassignment(done.partition())
                         .filter(known ->
@@ -133,52 +133,52 @@ public record ClusterMetadata(
      * @throws IllegalStateException if {@code index} does not follow {@link #appliedIndex()}
      */
     public Applied apply(long index, MetadataCommand command) {
-        ClusterMetadata here = skip(index);
+        ClusterMetadata advanced = skip(index);
         if (command.epoch() != controllerEpoch) {
-            return here.refuse(new MetadataResult.StaleController(controllerEpoch));
+            return advanced.reject(new MetadataResult.StaleController(controllerEpoch));
         }
         if (command instanceof MetadataCommand.ClaimController claim) {
-            return here.claim(claim);
+            return advanced.claim(claim);
         }
         if (controllerEpoch == 0) {
             // No controller is ever active in epoch 0, so only a claim is valid.
-            return here.refuse(new MetadataResult.StaleController(0));
+            return advanced.reject(new MetadataResult.StaleController(0));
         }
         if (command instanceof MetadataCommand.RegisterBroker register) {
-            return here.register(register);
+            return advanced.register(register);
         }
         if (command instanceof MetadataCommand.CreateTopic create) {
-            return here.createTopic(create);
+            return advanced.createTopic(create);
         }
         if (command instanceof MetadataCommand.AlterTopic alter) {
-            return here.alterTopic(alter);
+            return advanced.alterTopic(alter);
         }
         if (command instanceof MetadataCommand.DeleteTopic delete) {
-            return here.deleteTopic(delete);
+            return advanced.deleteTopic(delete);
         }
         if (command instanceof MetadataCommand.AllocateProducerIds) {
-            return here.allocateProducerIds();
+            return advanced.allocateProducerIds();
         }
         if (command instanceof MetadataCommand.ReassignPartitions reassign) {
-            return here.reassign(reassign);
+            return advanced.reassign(reassign);
         }
         if (command instanceof MetadataCommand.CompleteReassignments complete) {
-            return here.complete(complete);
+            return advanced.complete(complete);
         }
         if (command instanceof MetadataCommand.SetBrokerState set) {
-            return here.setBrokerState(set);
+            return advanced.setBrokerState(set);
         }
         if (command instanceof MetadataCommand.UnregisterBroker unregister) {
-            return here.unregister(unregister);
+            return advanced.unregister(unregister);
         }
         if (command instanceof MetadataCommand.SetBrokerSettings set) {
-            return here.setSettings(set);
+            return advanced.setSettings(set);
         }
         if (command instanceof MetadataCommand.SetRebalancing set) {
-            return here.setRebalancing(set);
+            return advanced.setRebalancing(set);
         }
         if (command instanceof MetadataCommand.SetVoters set) {
-            return here.setVoters(set);
+            return advanced.setVoters(set);
         }
         throw new IllegalStateException("Unhandled command: " + command);
     }
@@ -221,7 +221,7 @@ public record ClusterMetadata(
     private Applied claim(MetadataCommand.ClaimController command) {
         String id = clusterId.orElse(command.proposedClusterId());
         if (id.isBlank()) {
-            return refuse(new MetadataResult.Invalid("the cluster id must not be blank"));
+            return reject(new MetadataResult.Invalid("the cluster id must not be blank"));
         }
         long epoch = controllerEpoch + 1;
         return new Applied(
@@ -244,18 +244,18 @@ public record ClusterMetadata(
         String ours = clusterId.orElseThrow();
         Optional<String> theirs = command.clusterId();
         if (theirs.isPresent() && !theirs.get().equals(ours)) {
-            return refuse(new MetadataResult.WrongCluster(ours, theirs.get()));
+            return reject(new MetadataResult.WrongCluster(ours, theirs.get()));
         }
         Optional<String> problem = broker.problem();
         if (problem.isPresent()) {
-            return refuse(new MetadataResult.Invalid(problem.get()));
+            return reject(new MetadataResult.Invalid(problem.get()));
         }
         Optional<BrokerRegistration> registered = broker(broker.brokerId());
         Optional<String> directory = registered.map(BrokerRegistration::directoryId);
         if (registered.isPresent()
                 && !registered.get().directoryId().equals(broker.directoryId())
                 && !directory.equals(command.replacedDirectoryId())) {
-            return refuse(new MetadataResult.BrokerIdTaken(
+            return reject(new MetadataResult.BrokerIdTaken(
                     broker.brokerId(), registered.get().client()));
         }
         NavigableMap<Integer, BrokerRegistration> after = new TreeMap<>(brokers);
@@ -265,13 +265,13 @@ public record ClusterMetadata(
 
     private Applied createTopic(MetadataCommand.CreateTopic command) {
         if (topics.containsKey(command.name())) {
-            return refuse(new MetadataResult.TopicExists(command.name()));
+            return reject(new MetadataResult.TopicExists(command.name()));
         }
-        Optional<String> problem = TopicName.problemWith(command.name())
-                .or(() -> problemWithCount(command.assignment().size()))
-                .or(() -> problemWith(0, command.assignment(), command.replicationFactor()));
+        Optional<String> problem = TopicName.validationError(command.name())
+                .or(() -> validatePartitionCount(command.assignment().size()))
+                .or(() -> validateAssignment(0, command.assignment(), command.replicationFactor()));
         if (problem.isPresent()) {
-            return refuse(new MetadataResult.Invalid(problem.get()));
+            return reject(new MetadataResult.Invalid(problem.get()));
         }
         TopicMetadata topic = new TopicMetadata(
                 command.name(),
@@ -286,23 +286,23 @@ public record ClusterMetadata(
     private Applied alterTopic(MetadataCommand.AlterTopic command) {
         TopicMetadata topic = topics.get(command.name());
         if (topic == null || topic.id() != command.topicId()) {
-            return refuse(new MetadataResult.UnknownTopic(command.name()));
+            return reject(new MetadataResult.UnknownTopic(command.name()));
         }
         TopicMetadata altered = topic.altered(command.settings(), command.added(), appliedIndex);
         Optional<String> problem = command.added().isEmpty()
                 ? Optional.empty()
-                : problemWithCount(altered.partitionCount())
+                : validatePartitionCount(altered.partitionCount())
                         .or(() ->
-                                problemWith(topic.partitionCount(), command.added(), topic.replicationFactorWanted()));
+                                validateAssignment(topic.partitionCount(), command.added(), topic.targetReplicationFactor()));
         return problem.isPresent()
-                ? refuse(new MetadataResult.Invalid(problem.get()))
+                ? reject(new MetadataResult.Invalid(problem.get()))
                 : new Applied(with(altered), new MetadataResult.TopicAltered(altered));
     }
 
     private Applied deleteTopic(MetadataCommand.DeleteTopic command) {
         TopicMetadata topic = topics.get(command.name());
         if (topic == null || topic.id() != command.topicId()) {
-            return refuse(new MetadataResult.UnknownTopic(command.name()));
+            return reject(new MetadataResult.UnknownTopic(command.name()));
         }
         NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
         after.remove(topic.name());
@@ -316,22 +316,22 @@ public record ClusterMetadata(
     }
 
     private Applied reassign(MetadataCommand.ReassignPartitions command) {
-        NavigableMap<String, List<MetadataCommand.PartitionTarget>> wishes = new TreeMap<>();
-        for (MetadataCommand.PartitionTarget wish : command.partitions()) {
-            TopicMetadata topic = topics.get(wish.topic());
-            if (topic == null || topic.id() != wish.topicId()) {
-                return refuse(new MetadataResult.UnknownTopic(wish.topic()));
+        NavigableMap<String, List<MetadataCommand.PartitionTarget>> targetsByTopic = new TreeMap<>();
+        for (MetadataCommand.PartitionTarget requested : command.partitions()) {
+            TopicMetadata topic = topics.get(requested.topic());
+            if (topic == null || topic.id() != requested.topicId()) {
+                return reject(new MetadataResult.UnknownTopic(requested.topic()));
             }
-            Optional<String> problem = topic.hasPartition(wish.partition())
-                    ? problemWith(wish.partition(), wish.target())
-                    : Optional.of("unknown partition " + wish.partition());
+            Optional<String> problem = topic.hasPartition(requested.partition())
+                    ? validateAssignment(requested.partition(), requested.target())
+                    : Optional.of("unknown partition " + requested.partition());
             if (problem.isPresent()) {
-                return refuse(new MetadataResult.Invalid("topic " + wish.topic() + ": " + problem.get()));
+                return reject(new MetadataResult.Invalid("topic " + requested.topic() + ": " + problem.get()));
             }
-            wishes.computeIfAbsent(wish.topic(), unused -> new ArrayList<>()).add(wish);
+            targetsByTopic.computeIfAbsent(requested.topic(), unused -> new ArrayList<>()).add(requested);
         }
         NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
-        wishes.forEach((name, ofTopic) ->
+        targetsByTopic.forEach((name, ofTopic) ->
                 after.computeIfPresent(name, (same, topic) -> topic.withTargets(ofTopic, appliedIndex)));
         return new Applied(
                 withTopics(after),
@@ -344,8 +344,8 @@ public record ClusterMetadata(
         int completed = 0;
         for (MetadataCommand.PartitionReassigned done : command.partitions()) {
             TopicMetadata topic = after.get(done.topic());
-            if (topic != null && isOpen(topic, done)) {
-                after.put(topic.name(), topic.reassigned(done.partition()));
+            if (topic != null && isPending(topic, done)) {
+                after.put(topic.name(), topic.withReassignmentCompleted(done.partition()));
                 completed++;
             }
         }
@@ -354,7 +354,7 @@ public record ClusterMetadata(
 
     private Applied setBrokerState(MetadataCommand.SetBrokerState command) {
         if (!brokers.containsKey(command.brokerId())) {
-            return refuse(new MetadataResult.Invalid("broker " + command.brokerId() + " is not registered"));
+            return reject(new MetadataResult.Invalid("broker " + command.brokerId() + " is not registered"));
         }
         NavigableSet<Integer> after = new TreeSet<>(draining);
         if (command.state() == BrokerState.DRAINING) {
@@ -367,13 +367,13 @@ public record ClusterMetadata(
 
     private Applied unregister(MetadataCommand.UnregisterBroker command) {
         if (!brokers.containsKey(command.brokerId())) {
-            return refuse(new MetadataResult.Invalid("broker " + command.brokerId() + " is not registered"));
+            return reject(new MetadataResult.Invalid("broker " + command.brokerId() + " is not registered"));
         }
         if (replicasOn(command.brokerId()) > 0) {
-            return refuse(new MetadataResult.Invalid("broker " + command.brokerId() + " holds replicas"));
+            return reject(new MetadataResult.Invalid("broker " + command.brokerId() + " holds replicas"));
         }
         if (quorum.includes(command.brokerId())) {
-            return refuse(new MetadataResult.Invalid("broker " + command.brokerId() + " is a metadata voter"));
+            return reject(new MetadataResult.Invalid("broker " + command.brokerId() + " is a metadata voter"));
         }
         NavigableMap<Integer, BrokerRegistration> after = new TreeMap<>(brokers);
         after.remove(command.brokerId());
@@ -390,7 +390,7 @@ public record ClusterMetadata(
     private Applied setVoters(MetadataCommand.SetVoters command) {
         boolean allKnown = command.target().stream().allMatch(id -> brokers.containsKey(id) || quorum.includes(id));
         if (command.target().isEmpty() || !allKnown) {
-            return refuse(new MetadataResult.Invalid(
+            return reject(new MetadataResult.Invalid(
                     "the metadata voters must be one or more registered brokers, not " + command.target()));
         }
         return new Applied(
@@ -400,7 +400,7 @@ public record ClusterMetadata(
     private Applied setSettings(MetadataCommand.SetBrokerSettings command) {
         OptionalInt broker = command.brokerId();
         if (broker.isPresent() && !brokers.containsKey(broker.getAsInt())) {
-            return refuse(new MetadataResult.Invalid("broker " + broker.getAsInt() + " is not registered"));
+            return reject(new MetadataResult.Invalid("broker " + broker.getAsInt() + " is not registered"));
         }
         return new Applied(
                 withSettings(brokerSettings.with(broker, command.settings())),
@@ -427,7 +427,7 @@ public record ClusterMetadata(
         int replicas = 0;
         for (TopicMetadata topic : topics.values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                replicas += topic.isOn(brokerId, partition) ? 1 : 0;
+                replicas += topic.hasReplicaOn(brokerId, partition) ? 1 : 0;
             }
         }
         return replicas;
@@ -438,10 +438,10 @@ public record ClusterMetadata(
      *
      * @param first the number of the first partition
      */
-    public Optional<String> problemWith(int first, List<List<Integer>> assignment, int replicationFactor) {
+    public Optional<String> validateAssignment(int first, List<List<Integer>> assignment, int replicationFactor) {
         for (int i = 0; i < assignment.size(); i++) {
             List<Integer> replicas = assignment.get(i);
-            Optional<String> problem = problemWith(first + i, replicas);
+            Optional<String> problem = validateAssignment(first + i, replicas);
             if (problem.isPresent()) {
                 return problem;
             }
@@ -453,13 +453,13 @@ public record ClusterMetadata(
         return Optional.empty();
     }
 
-    private static Optional<String> problemWithCount(int partitions) {
+    private static Optional<String> validatePartitionCount(int partitions) {
         return partitions < 1 || partitions > PARTITIONS_PER_TOPIC_MAX
                 ? Optional.of("a topic must have 1 to " + PARTITIONS_PER_TOPIC_MAX + " partitions, not " + partitions)
                 : Optional.empty();
     }
 
-    private Optional<String> problemWith(int partition, List<Integer> replicas) {
+    private Optional<String> validateAssignment(int partition, List<Integer> replicas) {
         if (replicas.isEmpty()) {
             return Optional.of("partition " + partition + " needs a replica");
         }
@@ -536,7 +536,7 @@ public record ClusterMetadata(
                 appliedIndex);
     }
 
-    private Applied refuse(MetadataResult refusal) {
-        return new Applied(this, refusal);
+    private Applied reject(MetadataResult rejection) {
+        return new Applied(this, rejection);
     }
 }

@@ -38,7 +38,7 @@ public record DynamicSettings(NavigableMap<Integer, NavigableMap<String, String>
      *
      * @param broker empty for the cluster-wide overrides
      */
-    public NavigableMap<String, String> givenTo(OptionalInt broker) {
+    public NavigableMap<String, String> overridesOf(OptionalInt broker) {
         return byBroker.getOrDefault(broker.orElse(ALL), Collections.emptyNavigableMap());
     }
 
@@ -52,8 +52,8 @@ public record DynamicSettings(NavigableMap<Integer, NavigableMap<String, String>
 
     /** Returns a broker's effective overrides: its own, on top of the cluster-wide ones. */
     public NavigableMap<String, String> of(int broker) {
-        NavigableMap<String, String> settings = new TreeMap<>(givenTo(OptionalInt.empty()));
-        settings.putAll(givenTo(OptionalInt.of(broker)));
+        NavigableMap<String, String> settings = new TreeMap<>(overridesOf(OptionalInt.empty()));
+        settings.putAll(overridesOf(OptionalInt.of(broker)));
         return settings;
     }
 

@@ -4,7 +4,7 @@ package io.millrace.controller.metadata;
 public record Endpoint(String host, int port) {
     private static final int PORT_MAX = 65_535;
 
-    boolean isSane() {
+    boolean isValid() {
         return !host.isBlank() && port >= 1 && port <= PORT_MAX;
     }
 

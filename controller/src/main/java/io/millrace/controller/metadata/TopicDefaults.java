@@ -36,7 +36,7 @@ public record TopicDefaults(long flushIntervalMillis, PlainRecordCompression com
         }
         if (deduplication && !requested.containsKey(TopicSettings.DEDUPLICATION_RECORDS)) {
             settings.putIfAbsent(
-                    TopicSettings.DEDUPLICATION_MILLIS, Long.toString(TopicSettings.DEDUPLICATION_MILLIS_USUAL));
+                    TopicSettings.DEDUPLICATION_MILLIS, Long.toString(TopicSettings.DEFAULT_DEDUPLICATION_MILLIS));
         }
         return settings;
     }

@@ -120,7 +120,7 @@ public record TopicMetadata(
     }
 
     /** Returns a partition's replicas once any reassignment has completed, the preferred leader first. */
-    public List<Integer> wanted(int partition) {
+    public List<Integer> targetReplicas(int partition) {
         return target(partition).orElseGet(() -> replicas(partition));
     }
 
@@ -133,10 +133,10 @@ public record TopicMetadata(
      * Returns the replica count for a partition added now: the common count of the others once all reassignments have
      * completed.
      */
-    public int replicationFactorWanted() {
-        int first = wanted(0).size();
+    public int targetReplicationFactor() {
+        int first = targetReplicas(0).size();
         return IntStream.range(0, partitionCount())
-                        .allMatch(partition -> wanted(partition).size() == first)
+                        .allMatch(partition -> targetReplicas(partition).size() == first)
                 ? first
                 : replicationFactor;
     }
@@ -148,7 +148,7 @@ public record TopicMetadata(
     public int replicasMin() {
         return IntStream.range(0, partitionCount())
                 .map(partition ->
-                        Math.min(replicas(partition).size(), wanted(partition).size()))
+                        Math.min(replicas(partition).size(), targetReplicas(partition).size()))
                 .min()
                 .orElse(replicationFactor);
     }
@@ -158,7 +158,7 @@ public record TopicMetadata(
      * the targets of superseded reassignments. Without the last group, cancelling a nearly finished reassignment could
      * delete the only complete replicas.
      */
-    public boolean isOn(int brokerId, int partition) {
+    public boolean hasReplicaOn(int brokerId, int partition) {
         return replicas(partition).contains(brokerId)
                 || reassignment(partition)
                         .filter(known -> known.former().contains(brokerId)
@@ -172,24 +172,24 @@ public record TopicMetadata(
      * Returns the brokers that the partition's group was bootstrapped on, the original preferred leader first. They
      * never change.
      */
-    public List<Integer> founders(int partition) {
+    public List<Integer> bootstrapReplicas(int partition) {
         return reassignment(partition).map(Reassignment::founders).orElseGet(() -> replicas(partition));
     }
 
     /** @param index the index of the log entry that sets the targets */
-    TopicMetadata withTargets(List<MetadataCommand.PartitionTarget> wishes, long index) {
+    TopicMetadata withTargets(List<MetadataCommand.PartitionTarget> targets, long index) {
         NavigableMap<Integer, Reassignment> after = new TreeMap<>(reassignments);
-        for (MetadataCommand.PartitionTarget wish : wishes) {
-            List<Integer> holders = replicas(wish.partition());
-            Optional<Reassignment> known = Optional.ofNullable(after.get(wish.partition()));
+        for (MetadataCommand.PartitionTarget requested : targets) {
+            List<Integer> current = replicas(requested.partition());
+            Optional<Reassignment> known = Optional.ofNullable(after.get(requested.partition()));
             after.put(
-                    wish.partition(),
+                    requested.partition(),
                     new Reassignment(
-                            known.map(Reassignment::founders).orElse(holders),
-                            Optional.of(wish.target()),
-                            wish.cause(),
+                            known.map(Reassignment::founders).orElse(current),
+                            Optional.of(requested.target()),
+                            requested.cause(),
                             index,
-                            former(holders, known, wish.target())));
+                            former(current, known, requested.target())));
         }
         return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, grown, after);
     }
@@ -198,29 +198,29 @@ public record TopicMetadata(
      * Returns the earlier targets that are neither current replicas nor in {@code target}. They may already hold the
      * partition.
      */
-    private static List<Integer> former(List<Integer> holders, Optional<Reassignment> before, List<Integer> target) {
+    private static List<Integer> former(List<Integer> current, Optional<Reassignment> before, List<Integer> target) {
         NavigableSet<Integer> former = new TreeSet<>();
         before.ifPresent(known -> {
             former.addAll(known.former());
             known.target().ifPresent(former::addAll);
         });
         former.removeAll(target);
-        holders.forEach(former::remove);
+        current.forEach(former::remove);
         return List.copyOf(former);
     }
 
     /** Returns a copy in which the partition's reassignment is complete. */
-    TopicMetadata reassigned(int partition) {
+    TopicMetadata withReassignmentCompleted(int partition) {
         Reassignment done = reassignment(partition).orElseThrow();
         List<List<Integer>> moved = new ArrayList<>(partitions);
         moved.set(partition, done.target().orElseThrow());
-        boolean alike = moved.stream()
+        boolean isUniform = moved.stream()
                 .allMatch(replicas -> replicas.size() == moved.get(0).size());
         return new TopicMetadata(
                         name,
                         id,
                         uuid,
-                        alike ? moved.get(0).size() : replicationFactor,
+                        isUniform ? moved.get(0).size() : replicationFactor,
                         moved,
                         settings,
                         grown,

@@ -80,24 +80,24 @@ public record TopicSettings(
     /** The name and default are Kafka's (KIP-937, KIP-1030). */
     public static final String TIMESTAMP_AHEAD_MAX = "message.timestamp.after.max.ms";
 
-    private static final long TIMESTAMP_AHEAD_USUAL = 3_600_000;
+    private static final long DEFAULT_TIMESTAMP_AHEAD = 3_600_000;
     static final String FLUSH_POLICY = "flush.policy";
     static final String FLUSH_INTERVAL = "flush.interval.ms";
-    private static final long FLUSH_INTERVAL_USUAL = 1_000;
+    private static final long DEFAULT_FLUSH_INTERVAL = 1_000;
     public static final long FLUSH_INTERVAL_MAX = 3_600_000;
     private static final String RETENTION_MILLIS = "retention.ms";
     private static final String RETENTION_BYTES = "retention.bytes";
     private static final String MESSAGE_BYTES_MAX = "max.message.bytes";
-    private static final long MESSAGE_BYTES_MAX_MAX = 64 << 20;
+    private static final long MESSAGE_BYTES_LIMIT = 64 << 20;
     private static final String MIN_IN_SYNC = "min.insync.replicas";
     private static final long MIN_IN_SYNC_MAX = 100;
     static final String COMPRESSION_TYPE = "compression.type";
     static final String COMPRESSION_THRESHOLD = "compression.threshold.bytes";
     static final String DEDUPLICATION_MILLIS = "deduplication.window.ms";
     static final String DEDUPLICATION_RECORDS = "deduplication.window.records";
-    static final long DEDUPLICATION_MILLIS_USUAL = 120_000;
+    static final long DEFAULT_DEDUPLICATION_MILLIS = 120_000;
     private static final long DEDUPLICATION_MILLIS_MAX = 7 * 24 * 3_600_000L;
-    private static final long DEDUPLICATION_RECORDS_USUAL = 100_000;
+    private static final long DEFAULT_DEDUPLICATION_RECORDS = 100_000;
     /** Each record in the window takes up to 64 bytes of memory per replica. */
     private static final long DEDUPLICATION_RECORDS_MAX = 1_000_000;
 
@@ -129,7 +129,7 @@ public record TopicSettings(
             CompressionTypes.ANY,
             PlainRecordCompression.DEFAULT,
             1,
-            TIMESTAMP_AHEAD_USUAL,
+            DEFAULT_TIMESTAMP_AHEAD,
             Optional.empty());
 
     /**
@@ -137,26 +137,26 @@ public record TopicSettings(
      *
      * @throws IllegalArgumentException if a setting is unknown or invalid; the message is meant for the user
      */
-    public static TopicSettings of(Map<String, String> given) {
-        if (given.isEmpty()) {
+    public static TopicSettings of(Map<String, String> overrides) {
+        if (overrides.isEmpty()) {
             return DEFAULT; // fast path: called on every request, and most topics have no overrides
         }
-        TreeMap<String, String> left = new TreeMap<>(given);
-        FlushPolicy flush = flush(left);
-        OptionalLong retentionMillis = limit(left, RETENTION_MILLIS);
-        OptionalLong retentionBytes = limit(left, RETENTION_BYTES);
-        String messageBytes = left.remove(MESSAGE_BYTES_MAX);
+        TreeMap<String, String> remaining = new TreeMap<>(overrides);
+        FlushPolicy flush = flush(remaining);
+        OptionalLong retentionMillis = parseLimit(remaining, RETENTION_MILLIS);
+        OptionalLong retentionBytes = parseLimit(remaining, RETENTION_BYTES);
+        String messageBytes = remaining.remove(MESSAGE_BYTES_MAX);
         OptionalInt messageBytesMax = messageBytes == null
                 ? OptionalInt.empty()
-                : OptionalInt.of((int) number(MESSAGE_BYTES_MAX, messageBytes, MESSAGE_BYTES_MAX_MAX));
-        String types = left.remove(CompressionTypes.SETTING);
+                : OptionalInt.of((int) parseNumber(MESSAGE_BYTES_MAX, messageBytes, MESSAGE_BYTES_LIMIT));
+        String types = remaining.remove(CompressionTypes.SETTING);
         CompressionTypes compression = types == null ? CompressionTypes.ANY : CompressionTypes.of(types);
-        PlainRecordCompression plainRecordCompression = plainRecordCompression(left, compression);
-        int minInSync = (int) number(MIN_IN_SYNC, taken(left, MIN_IN_SYNC, "1"), MIN_IN_SYNC_MAX);
-        long timestampAhead = limit(left, TIMESTAMP_AHEAD_MAX).orElse(TIMESTAMP_AHEAD_USUAL);
-        Optional<Deduplication> deduplication = deduplication(left);
-        if (!left.isEmpty()) {
-            throw unknown(left.firstKey());
+        PlainRecordCompression plainRecordCompression = plainRecordCompression(remaining, compression);
+        int minInSync = (int) parseNumber(MIN_IN_SYNC, removeOrDefault(remaining, MIN_IN_SYNC, "1"), MIN_IN_SYNC_MAX);
+        long timestampAhead = parseLimit(remaining, TIMESTAMP_AHEAD_MAX).orElse(DEFAULT_TIMESTAMP_AHEAD);
+        Optional<Deduplication> deduplication = deduplication(remaining);
+        if (!remaining.isEmpty()) {
+            throw unknown(remaining.firstKey());
         }
         return new TopicSettings(
                 flush,
@@ -213,19 +213,19 @@ public record TopicSettings(
                 "unknown topic setting " + name + "; valid settings are " + String.join(", ", NAMES));
     }
 
-    private static PlainRecordCompression plainRecordCompression(Map<String, String> left, CompressionTypes allowed) {
-        String threshold = left.remove(COMPRESSION_THRESHOLD);
+    private static PlainRecordCompression plainRecordCompression(Map<String, String> remaining, CompressionTypes allowed) {
+        String threshold = remaining.remove(COMPRESSION_THRESHOLD);
         int thresholdBytes = threshold == null
                 ? PlainRecordCompression.DEFAULT.thresholdBytes()
-                : (int) number(COMPRESSION_THRESHOLD, threshold, 0, PlainRecordCompression.THRESHOLD_BYTES_MAX);
-        String name = left.remove(COMPRESSION_TYPE);
+                : (int) parseNumber(COMPRESSION_THRESHOLD, threshold, 0, PlainRecordCompression.THRESHOLD_BYTES_MAX);
+        String name = remaining.remove(COMPRESSION_TYPE);
         if (name == null) {
             return new PlainRecordCompression(Compression.NONE, thresholdBytes);
         }
-        Compression type = CompressionTypes.named(name)
+        Compression type = CompressionTypes.forName(name)
                 .orElseThrow(() -> new IllegalArgumentException(
                         COMPRESSION_TYPE + " is " + name + ", but must be one of " + CompressionTypes.ANY));
-        if (!allowed.allow(type)) {
+        if (!allowed.allows(type)) {
             throw new IllegalArgumentException(COMPRESSION_TYPE + " is " + name + ", but " + CompressionTypes.SETTING
                     + " allows only " + allowed + ". Change one of the two settings");
         }
@@ -236,34 +236,34 @@ public record TopicSettings(
      * Returns the codec for a batch that the broker builds from plain records, given its uncompressed size in bytes.
      */
     public Compression compressionForPlainRecords(int batchBytes) {
-        boolean skipped = batchBytes < plainRecordCompression.thresholdBytes() && compression.allow(Compression.NONE);
+        boolean skipped = batchBytes < plainRecordCompression.thresholdBytes() && compression.allows(Compression.NONE);
         return skipped ? Compression.NONE : compression.closestTo(plainRecordCompression.type());
     }
 
-    private static Optional<Deduplication> deduplication(Map<String, String> left) {
-        if (left.remove(DEDUPLICATION_MILLIS, OFF) && left.containsKey(DEDUPLICATION_RECORDS)) {
+    private static Optional<Deduplication> deduplication(Map<String, String> remaining) {
+        if (remaining.remove(DEDUPLICATION_MILLIS, OFF) && remaining.containsKey(DEDUPLICATION_RECORDS)) {
             throw new IllegalArgumentException(DEDUPLICATION_RECORDS + " cannot be set while " + DEDUPLICATION_MILLIS
                     + " is off. Remove one of the two settings");
         }
-        if (!left.containsKey(DEDUPLICATION_MILLIS) && !left.containsKey(DEDUPLICATION_RECORDS)) {
+        if (!remaining.containsKey(DEDUPLICATION_MILLIS) && !remaining.containsKey(DEDUPLICATION_RECORDS)) {
             return Optional.empty();
         }
-        String millis = taken(left, DEDUPLICATION_MILLIS, "" + DEDUPLICATION_MILLIS_USUAL);
-        String records = taken(left, DEDUPLICATION_RECORDS, "" + DEDUPLICATION_RECORDS_USUAL);
-        return Optional.of(new Deduplication(number(DEDUPLICATION_MILLIS, millis, DEDUPLICATION_MILLIS_MAX), (int)
-                number(DEDUPLICATION_RECORDS, records, DEDUPLICATION_RECORDS_MAX)));
+        String millis = removeOrDefault(remaining, DEDUPLICATION_MILLIS, "" + DEFAULT_DEDUPLICATION_MILLIS);
+        String records = removeOrDefault(remaining, DEDUPLICATION_RECORDS, "" + DEFAULT_DEDUPLICATION_RECORDS);
+        return Optional.of(new Deduplication(parseNumber(DEDUPLICATION_MILLIS, millis, DEDUPLICATION_MILLIS_MAX), (int)
+                parseNumber(DEDUPLICATION_RECORDS, records, DEDUPLICATION_RECORDS_MAX)));
     }
 
-    private static FlushPolicy flush(Map<String, String> left) {
-        String policy = taken(left, FLUSH_POLICY, nameOf(FlushPolicy.When.COMMIT));
-        boolean timed = policy.equals(nameOf(FlushPolicy.When.INTERVAL));
-        if (!timed && left.containsKey(FLUSH_INTERVAL)) {
+    private static FlushPolicy flush(Map<String, String> remaining) {
+        String policy = removeOrDefault(remaining, FLUSH_POLICY, nameOf(FlushPolicy.When.COMMIT));
+        boolean isInterval = policy.equals(nameOf(FlushPolicy.When.INTERVAL));
+        if (!isInterval && remaining.containsKey(FLUSH_INTERVAL)) {
             throw new IllegalArgumentException(
                     FLUSH_INTERVAL + " applies only to " + FLUSH_POLICY + " interval, not " + policy);
         }
-        if (timed) {
+        if (isInterval) {
             return FlushPolicy.every(
-                    number(FLUSH_INTERVAL, taken(left, FLUSH_INTERVAL, "" + FLUSH_INTERVAL_USUAL), FLUSH_INTERVAL_MAX));
+                    parseNumber(FLUSH_INTERVAL, removeOrDefault(remaining, FLUSH_INTERVAL, "" + DEFAULT_FLUSH_INTERVAL), FLUSH_INTERVAL_MAX));
         } else if (policy.equals(nameOf(FlushPolicy.When.OS))) {
             return FlushPolicy.OS;
         } else if (policy.equals(nameOf(FlushPolicy.When.COMMIT))) {
@@ -272,8 +272,8 @@ public record TopicSettings(
         throw new IllegalArgumentException(FLUSH_POLICY + " must be commit, interval or os, not " + policy);
     }
 
-    private static OptionalLong limit(Map<String, String> left, String name) {
-        String text = left.remove(name);
+    private static OptionalLong parseLimit(Map<String, String> remaining, String name) {
+        String text = remaining.remove(name);
         if (text == null) {
             return OptionalLong.empty();
         }
@@ -281,22 +281,22 @@ public record TopicSettings(
             return OptionalLong.of(NO_LIMIT);
         }
         try {
-            return OptionalLong.of(number(name, text, RETENTION_MAX));
+            return OptionalLong.of(parseNumber(name, text, RETENTION_MAX));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(e.getMessage() + "; use -1 or unlimited for no limit", e);
         }
     }
 
-    private static String taken(Map<String, String> left, String name, String usual) {
-        String value = left.remove(name);
-        return value == null ? usual : value;
+    private static String removeOrDefault(Map<String, String> remaining, String name, String defaultValue) {
+        String value = remaining.remove(name);
+        return value == null ? defaultValue : value;
     }
 
-    private static long number(String name, String text, long max) {
-        return number(name, text, 1, max);
+    private static long parseNumber(String name, String text, long max) {
+        return parseNumber(name, text, 1, max);
     }
 
-    private static long number(String name, String text, long min, long max) {
+    private static long parseNumber(String name, String text, long min, long max) {
         boolean isNumber = text.matches("[0-9]{1,18}");
         if (!isNumber || Long.parseLong(text) < min || Long.parseLong(text) > max) {
             throw new IllegalArgumentException(name + " must be a number from " + min + " to " + max + ", not " + text);
@@ -309,7 +309,7 @@ public record TopicSettings(
     }
 
     /** Returns why these settings are invalid for this replication factor, or empty if they are valid. */
-    public Optional<String> problemWith(int replicationFactor) {
+    public Optional<String> validateReplicationFactor(int replicationFactor) {
         return minInSyncReplicas > replicationFactor
                 ? Optional.of(MIN_IN_SYNC + " is " + minInSyncReplicas + ", which exceeds the replication factor of " + replicationFactor)
                 : Optional.empty();
@@ -337,7 +337,7 @@ public record TopicSettings(
         if (minInSyncReplicas > 1) {
             all.put(MIN_IN_SYNC, Integer.toString(minInSyncReplicas));
         }
-        if (timestampAheadMillisMax != TIMESTAMP_AHEAD_USUAL) {
+        if (timestampAheadMillisMax != DEFAULT_TIMESTAMP_AHEAD) {
             all.put(TIMESTAMP_AHEAD_MAX, textOf(timestampAheadMillisMax));
         }
         deduplication.ifPresent(window -> {

@@ -40,7 +40,7 @@ public final class Placement {
 
     private final double[] capacity;
     /** The total replica weight of each broker. */
-    private final double[] carried;
+    private final double[] load;
 
     /** The preferred leaders of the partitions placed so far. */
     private final PreferredLeaders leaders;
@@ -48,51 +48,51 @@ public final class Placement {
     private final int[] rack;
 
     private final double[] rackCapacity;
-    private final double[] rackCarried;
+    private final double[] rackLoad;
     /** The weight of each new replica. */
     private final double weight;
     /** The number of partitions that each pair of brokers shares. */
-    private final int[][] together;
+    private final int[][] sharedPartitions;
 
     private Placement(ClusterMetadata metadata, NavigableSet<Integer> alive, ReplicaWeights weights) {
         brokers = alive.stream().mapToInt(Integer::intValue).toArray();
-        weight = weights.usual();
+        weight = weights.mean();
         capacity = new double[brokers.length];
-        carried = new double[brokers.length];
+        load = new double[brokers.length];
         rack = new int[brokers.length];
         rackCapacity = new double[brokers.length];
-        rackCarried = new double[brokers.length];
+        rackLoad = new double[brokers.length];
         Map<String, Integer> racks = new HashMap<>();
         for (int i = 0; i < brokers.length; i++) {
             Optional<BrokerRegistration> broker = metadata.broker(brokers[i]);
-            capacity[i] = broker.map(BrokerRegistration::capacity).orElse(BrokerRegistration.CAPACITY_USUAL);
+            capacity[i] = broker.map(BrokerRegistration::capacity).orElse(BrokerRegistration.DEFAULT_CAPACITY);
             int first = i;
             rack[i] = broker.flatMap(BrokerRegistration::rack)
                     .map(name -> racks.computeIfAbsent(name, unused -> first))
                     .orElse(i);
             rackCapacity[rack[i]] += capacity[i];
         }
-        int[] led = new int[brokers.length];
-        together = new int[brokers.length][brokers.length];
+        int[] leaderCounts = new int[brokers.length];
+        sharedPartitions = new int[brokers.length][brokers.length];
         Map<Integer, Integer> positions = new HashMap<>();
         for (int i = 0; i < brokers.length; i++) {
             positions.put(brokers[i], i);
         }
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int number = 0; number < topic.partitionCount(); number++) {
-                List<Integer> partition = topic.wanted(number);
+                List<Integer> partition = topic.targetReplicas(number);
                 Integer leader = positions.get(partition.get(0));
                 if (leader != null) {
-                    led[leader]++;
+                    leaderCounts[leader]++;
                 }
                 int[] here = partition.stream()
                         .filter(positions::containsKey)
                         .mapToInt(positions::get)
                         .toArray();
-                count(here, weights.of(new PartitionId(topic.id(), number)));
+                addLoad(here, weights.of(new PartitionId(topic.id(), number)));
             }
         }
-        leaders = new PreferredLeaders(capacity, led);
+        leaders = new PreferredLeaders(capacity, leaderCounts);
     }
 
     /**
@@ -129,7 +129,7 @@ public final class Placement {
         for (int i = 0; i < replicationFactor; i++) {
             chosen[i] = next(Arrays.copyOf(chosen, i));
         }
-        count(chosen, weight);
+        addLoad(chosen, weight);
         leaders.place(chosen);
     }
 
@@ -141,22 +141,22 @@ public final class Placement {
                 .min(Comparator.<Integer>comparingLong(at -> Arrays.stream(chosen)
                                 .filter(other -> rack[other] == rack[at])
                                 .count())
-                        .thenComparingDouble(at -> (rackCarried[rack[at]] + weight) / rackCapacity[rack[at]])
-                        .thenComparingDouble(at -> (carried[at] + weight) / capacity[at])
+                        .thenComparingDouble(at -> (rackLoad[rack[at]] + weight) / rackCapacity[rack[at]])
+                        .thenComparingDouble(at -> (load[at] + weight) / capacity[at])
                         .thenComparingInt(at -> Arrays.stream(chosen)
-                                .map(other -> together[at][other])
+                                .map(other -> sharedPartitions[at][other])
                                 .sum())
                         .thenComparingDouble(leaders::withOneMore)
                         .thenComparing(Comparator.naturalOrder()))
                 .orElseThrow();
     }
 
-    private void count(int[] partition, double each) {
+    private void addLoad(int[] partition, double replicaWeight) {
         for (int a : partition) {
-            carried[a] += each;
-            rackCarried[rack[a]] += each;
+            load[a] += replicaWeight;
+            rackLoad[rack[a]] += replicaWeight;
             for (int b : partition) {
-                together[a][b]++;
+                sharedPartitions[a][b]++;
             }
         }
     }

@@ -21,16 +21,16 @@ import java.util.stream.IntStream;
  */
 final class PreferredLeaders {
     /** A change of a partition's preferred leader. */
-    record HandOver(int partition, int from, int to) {}
+    record LeaderChange(int partition, int from, int to) {}
 
     private static final class Chain {
         final int end;
         /** Each broker's predecessor in the chain, or -1 at the start. */
-        final int[] cameFrom;
+        final int[] predecessor;
 
-        Chain(int end, int[] cameFrom) {
+        Chain(int end, int[] predecessor) {
             this.end = end;
-            this.cameFrom = cameFrom;
+            this.predecessor = predecessor;
         }
     }
 
@@ -66,47 +66,47 @@ final class PreferredLeaders {
     /** Adds a partition that its first replica already leads. Its leader may be changed later. */
     void add(int[] replicas) {
         partitions.add(replicas.clone());
-        leads(partitions.size() - 1, replicas[0]);
+        setLeader(partitions.size() - 1, replicas[0]);
     }
 
     /** Adds a partition and chooses its leader, possibly changing the leaders of other partitions. */
     void place(int[] replicas) {
         partitions.add(replicas.clone());
         Chain chain = chainFrom(replicas);
-        List<HandOver> handedOver = shift(chain);
-        int leader = handedOver.isEmpty()
+        List<LeaderChange> changes = shift(chain);
+        int leader = changes.isEmpty()
                 ? chain.end
-                : handedOver.get(handedOver.size() - 1).from();
-        leads(partitions.size() - 1, leader);
+                : changes.get(changes.size() - 1).from();
+        setLeader(partitions.size() - 1, leader);
     }
 
     /**
      * Returns changes that take one leadership from the most loaded broker for which that is possible, or an empty list
      * if the balance is optimal. Applied in order, the changes never raise the maximum leader count.
      */
-    List<HandOver> next() {
-        List<Integer> fullestFirst = IntStream.range(0, leaders.length)
+    List<LeaderChange> next() {
+        List<Integer> mostLoadedFirst = IntStream.range(0, leaders.length)
                 .boxed()
                 .sorted(Comparator.<Integer>comparingDouble(broker -> -leaders[broker] / capacity[broker])
                         .thenComparing(Comparator.naturalOrder()))
                 .toList();
-        for (int broker : fullestFirst) {
+        for (int broker : mostLoadedFirst) {
             leaders[broker]--; // as if one of its partitions were being placed again
-            List<HandOver> handedOver = shift(chainFrom(broker));
-            if (!handedOver.isEmpty()) {
-                return handedOver;
+            List<LeaderChange> changes = shift(chainFrom(broker));
+            if (!changes.isEmpty()) {
+                return changes;
             }
         }
         return List.of();
     }
 
     /** Returns a shortest chain to the reachable broker that would be least loaded with one more leadership. */
-    private Chain chainFrom(int... beginnings) {
-        int[] cameFrom = new int[leaders.length];
-        Arrays.fill(cameFrom, -1);
+    private Chain chainFrom(int... starts) {
+        int[] predecessor = new int[leaders.length];
+        Arrays.fill(predecessor, -1);
         boolean[] reached = new boolean[leaders.length];
         Deque<Integer> frontier = new ArrayDeque<>();
-        for (int at : beginnings) {
+        for (int at : starts) {
             reached[at] = true;
             frontier.add(at);
         }
@@ -126,27 +126,27 @@ final class PreferredLeaders {
             for (int to = 0; to < leaders.length; to++) {
                 if (!reached[to] && isMovable(at, to)) {
                     reached[to] = true;
-                    cameFrom[to] = at;
+                    predecessor[to] = at;
                     frontier.add(to);
                 }
             }
         }
-        return new Chain(best, cameFrom);
+        return new Chain(best, predecessor);
     }
 
     /** Shifts leaderships along the chain, so that its end gains one. Returns the changes, last link first. */
-    private List<HandOver> shift(Chain chain) {
-        List<HandOver> links = new ArrayList<>();
+    private List<LeaderChange> shift(Chain chain) {
+        List<LeaderChange> changes = new ArrayList<>();
         leaders[chain.end]++;
-        int taker = chain.end;
-        while (chain.cameFrom[taker] >= 0) {
-            int giver = chain.cameFrom[taker];
-            int partition = movable.get(giver).get(taker).remove();
-            leads(partition, taker);
-            links.add(new HandOver(partition, giver, taker));
-            taker = giver;
+        int target = chain.end;
+        while (chain.predecessor[target] >= 0) {
+            int source = chain.predecessor[target];
+            int partition = movable.get(source).get(target).remove();
+            setLeader(partition, target);
+            changes.add(new LeaderChange(partition, source, target));
+            target = source;
         }
-        return links;
+        return changes;
     }
 
     private boolean isMovable(int leader, int to) {
@@ -157,7 +157,7 @@ final class PreferredLeaders {
         return !candidates.isEmpty();
     }
 
-    private void leads(int partition, int leader) {
+    private void setLeader(int partition, int leader) {
         int[] replicas = partitions.get(partition);
         for (int i = 0; i < replicas.length; i++) {
             if (replicas[i] == leader) {

@@ -61,8 +61,8 @@ public final class ReplicaBalancer {
      * @param advised whether the imbalance or a rack violation justifies an automatic rebalance
      */
     public record Plan(
-            List<ReplicaMove> moves,
-            Optional<String> obstacle,
+            List<PlannedReassignment> moves,
+            Optional<String> blockedReason,
             NavigableMap<Integer, Share> before,
             NavigableMap<Integer, Share> after,
             boolean advised) {
@@ -78,7 +78,7 @@ public final class ReplicaBalancer {
         }
     }
 
-    private static final class Holder {
+    private static final class BrokerUsage {
         final int id;
         final double capacity;
         final Optional<String> rack;
@@ -91,7 +91,7 @@ public final class ReplicaBalancer {
         long bytesInPerSecond;
         long sizeBytes;
 
-        Holder(BrokerRegistration broker) {
+        BrokerUsage(BrokerRegistration broker) {
             this.id = broker.brokerId();
             this.capacity = broker.capacity();
             this.rack = broker.rack();
@@ -101,11 +101,11 @@ public final class ReplicaBalancer {
             return id;
         }
 
-        double fullness() {
+        double relativeLoad() {
             return carried / capacity;
         }
 
-        double fullnessWith(double weight) {
+        double relativeLoadWith(double weight) {
             return (carried + weight) / capacity;
         }
 
@@ -114,34 +114,34 @@ public final class ReplicaBalancer {
         }
     }
 
-    private record Step(Holder from, Holder to, Partition partition, double gain, boolean evensLeaders) {}
+    private record Step(BrokerUsage from, BrokerUsage to, Partition partition, double gain, boolean balancesLeaders) {}
 
     private final ClusterMetadata metadata;
     private final Set<Integer> full;
     private final ReplicaWeights weights;
-    private final NavigableMap<Integer, Holder> holders = new TreeMap<>();
+    private final NavigableMap<Integer, BrokerUsage> usageByBroker = new TreeMap<>();
     /** Whether any replica is being reassigned to another broker. */
-    private boolean anyUnderWay;
+    private boolean anyInProgress;
     /** Whether the plan fixes a rack violation. */
-    private boolean anyCrowded;
+    private boolean anyRackViolation;
 
     private ReplicaBalancer(ClusterMetadata metadata, Set<Integer> brokers, Set<Integer> full, ReplicaWeights weights) {
         this.metadata = metadata;
         this.full = full;
         this.weights = weights;
-        brokers.forEach(id -> metadata.broker(id).ifPresent(broker -> holders.put(id, new Holder(broker))));
+        brokers.forEach(id -> metadata.broker(id).ifPresent(broker -> usageByBroker.put(id, new BrokerUsage(broker))));
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int number = 0; number < topic.partitionCount(); number++) {
-                List<Integer> replicas = topic.wanted(number);
-                anyUnderWay |= !Set.copyOf(replicas).equals(Set.copyOf(topic.replicas(number)));
+                List<Integer> replicas = topic.targetReplicas(number);
+                anyInProgress |= !Set.copyOf(replicas).equals(Set.copyOf(topic.replicas(number)));
                 Partition partition =
                         new Partition(topic, number, replicas, weights.of(new PartitionId(topic.id(), number)));
                 for (int id : replicas) {
-                    Holder holder = holders.get(id);
-                    if (holder != null) {
-                        count(holder, partition, replicas.get(0) == id, 1);
+                    BrokerUsage usage = usageByBroker.get(id);
+                    if (usage != null) {
+                        account(usage, partition, replicas.get(0) == id, 1);
                         if (topic.target(number).isEmpty()) {
-                            holder.movable.add(partition);
+                            usage.movable.add(partition);
                         }
                     }
                 }
@@ -158,14 +158,14 @@ public final class ReplicaBalancer {
      */
     public static Plan plan(
             ClusterMetadata metadata, Set<Integer> alive, Set<Integer> full, ReplicaWeights weights, int movesMax) {
-        ReplicaBalancer planning = new ReplicaBalancer(metadata, metadata.activeBrokers(), full, weights);
-        NavigableMap<Integer, Share> before = planning.shares();
-        Optional<String> obstacle = planning.obstacle(alive);
-        List<ReplicaMove> moves = obstacle.isPresent() ? List.of() : planning.moves(movesMax);
+        ReplicaBalancer planner = new ReplicaBalancer(metadata, metadata.activeBrokers(), full, weights);
+        NavigableMap<Integer, Share> before = planner.shares();
+        Optional<String> blockedReason = planner.blockedReason(alive);
+        List<PlannedReassignment> moves = blockedReason.isPresent() ? List.of() : planner.moves(movesMax);
         boolean advised = !moves.isEmpty()
-                && (planning.anyCrowded
+                && (planner.anyRackViolation
                         || before.values().stream().anyMatch(share -> Math.abs(share.carried() - 1) > THRESHOLD));
-        return new Plan(moves, obstacle, before, planning.shares(), advised);
+        return new Plan(moves, blockedReason, before, planner.shares(), advised);
     }
 
     /** Returns the share of every registered broker, including draining ones. */
@@ -173,56 +173,56 @@ public final class ReplicaBalancer {
         return new ReplicaBalancer(metadata, metadata.brokers().keySet(), Set.of(), weights).shares();
     }
 
-    private Optional<String> obstacle(Set<Integer> alive) {
+    private Optional<String> blockedReason(Set<Integer> alive) {
         for (int broker : metadata.brokers().keySet()) {
-            boolean holds = metadata.replicasOn(broker) > 0;
-            if (!alive.contains(broker) && (holds || holders.containsKey(broker))) {
+            boolean hasReplicas = metadata.replicasOn(broker) > 0;
+            if (!alive.contains(broker) && (hasReplicas || usageByBroker.containsKey(broker))) {
                 return Optional.of("broker " + broker + " cannot be reached");
             }
-            if (holds && !holders.containsKey(broker)) {
+            if (hasReplicas && !usageByBroker.containsKey(broker)) {
                 return Optional.of("broker " + broker + " is still being drained");
             }
         }
         return Optional.empty();
     }
 
-    private List<ReplicaMove> moves(int movesMax) {
-        List<ReplicaMove> moves = new ArrayList<>();
+    private List<PlannedReassignment> moves(int movesMax) {
+        List<PlannedReassignment> moves = new ArrayList<>();
         spreadOverRacks(moves, movesMax);
         while (moves.size() < movesMax) {
             Optional<Step> step = best();
             if (step.isEmpty()) {
                 break;
             }
-            moves.add(take(step.get()));
+            moves.add(applyMove(step.get()));
         }
         // A replica in transit may be moved again once it arrives, so reordering before then could be wasted.
-        if (moves.size() < movesMax && !anyUnderWay) {
-            evenOutLeaders(moves, movesMax);
+        if (moves.size() < movesMax && !anyInProgress) {
+            balancePreferredLeaders(moves, movesMax);
         }
         return moves;
     }
 
     /** Fixes at most one rack violation per partition. Further ones are left to the next plan. */
-    private void spreadOverRacks(List<ReplicaMove> moves, int movesMax) {
+    private void spreadOverRacks(List<PlannedReassignment> moves, int movesMax) {
         for (Partition partition : movable()) {
             if (moves.size() == movesMax) {
                 return;
             }
-            Optional<Holder> from = partition.replicas().stream()
-                    .map(holders::get)
+            Optional<BrokerUsage> from = partition.replicas().stream()
+                    .map(usageByBroker::get)
                     .filter(Objects::nonNull)
-                    .filter(holder -> inRackOf(holder, holder, partition) > 0)
-                    .max(Comparator.comparingDouble(Holder::fullness).thenComparing(Holder::id));
-            Optional<Holder> to = from.flatMap(leaves -> holders.values().stream()
-                    .filter(holder -> holder.rack.isPresent() // a broker without a rack could be in any rack
-                            && !partition.replicas().contains(holder.id)
-                            && !full.contains(holder.id)
-                            && inRackOf(holder, leaves, partition) == 0)
-                    .min(Comparator.comparingDouble(Holder::fullness).thenComparing(Holder::id)));
+                    .filter(usage -> replicasInRackOf(usage, usage, partition) > 0)
+                    .max(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id));
+            Optional<BrokerUsage> to = from.flatMap(leaving -> usageByBroker.values().stream()
+                    .filter(usage -> usage.rack.isPresent() // a broker without a rack could be in any rack
+                            && !partition.replicas().contains(usage.id)
+                            && !full.contains(usage.id)
+                            && replicasInRackOf(usage, leaving, partition) == 0)
+                    .min(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id)));
             if (to.isPresent()) {
-                anyCrowded = true;
-                moves.add(take(
+                anyRackViolation = true;
+                moves.add(applyMove(
                         partition,
                         from.get(),
                         to.get(),
@@ -233,40 +233,40 @@ public final class ReplicaBalancer {
 
     /** Returns each partition that is not being reassigned, once. */
     private List<Partition> movable() {
-        return holders.values().stream()
-                .flatMap(holder -> holder.movable.stream()
-                        .filter(partition -> partition.replicas().get(0) == holder.id))
+        return usageByBroker.values().stream()
+                .flatMap(usage -> usage.movable.stream()
+                        .filter(partition -> partition.replicas().get(0) == usage.id))
                 .toList();
     }
 
-    private void evenOutLeaders(List<ReplicaMove> moves, int movesMax) {
-        List<Holder> brokers = List.copyOf(holders.values());
-        List<Integer> ids = List.copyOf(holders.keySet());
+    private void balancePreferredLeaders(List<PlannedReassignment> moves, int movesMax) {
+        List<BrokerUsage> brokers = List.copyOf(usageByBroker.values());
+        List<Integer> ids = List.copyOf(usageByBroker.keySet());
         PreferredLeaders leaders = new PreferredLeaders(
-                brokers.stream().mapToDouble(holder -> holder.capacity).toArray(),
-                brokers.stream().mapToInt(holder -> holder.preferred).toArray());
+                brokers.stream().mapToDouble(usage -> usage.capacity).toArray(),
+                brokers.stream().mapToInt(usage -> usage.preferred).toArray());
         List<Partition> partitions = movable();
         partitions.forEach(partition ->
                 leaders.add(partition.replicas().stream().mapToInt(ids::indexOf).toArray()));
-        Set<Integer> handedOver = new HashSet<>();
-        List<PreferredLeaders.HandOver> chain = leaders.next();
+        Set<Integer> changedPartitions = new HashSet<>();
+        List<PreferredLeaders.LeaderChange> chain = leaders.next();
         // A second leader change for the same partition is left to the next plan.
-        while (!chain.isEmpty() && chain.stream().allMatch(link -> handedOver.add(link.partition()))) {
-            Holder giver = brokers.get(chain.get(chain.size() - 1).from());
-            Holder taker = brokers.get(chain.get(0).to());
-            String reason = "broker " + giver.id + " is the preferred leader of " + giver.preferred + " partitions, broker " + taker.id + " of " + taker.preferred + "; no data is copied";
-            for (PreferredLeaders.HandOver link : chain) {
+        while (!chain.isEmpty() && chain.stream().allMatch(change -> changedPartitions.add(change.partition()))) {
+            BrokerUsage source = brokers.get(chain.get(chain.size() - 1).from());
+            BrokerUsage destination = brokers.get(chain.get(0).to());
+            String reason = "broker " + source.id + " is the preferred leader of " + source.preferred + " partitions, broker " + destination.id + " of " + destination.preferred + "; no data is copied";
+            for (PreferredLeaders.LeaderChange change : chain) {
                 if (moves.size() == movesMax) {
                     return;
                 }
                 moves.add(reorder(
-                        partitions.get(link.partition()), brokers.get(link.from()), brokers.get(link.to()), reason));
+                        partitions.get(change.partition()), brokers.get(change.from()), brokers.get(change.to()), reason));
             }
             chain = leaders.next();
         }
     }
 
-    private static ReplicaMove reorder(Partition partition, Holder from, Holder to, String reason) {
+    private static PlannedReassignment reorder(Partition partition, BrokerUsage from, BrokerUsage to, String reason) {
         List<Integer> target = new ArrayList<>(partition.replicas());
         Collections.swap(target, 0, target.indexOf(to.id));
         from.preferred--;
@@ -274,8 +274,8 @@ public final class ReplicaBalancer {
         return move(partition, target, reason);
     }
 
-    private static ReplicaMove move(Partition partition, List<Integer> target, String reason) {
-        return new ReplicaMove(
+    private static PlannedReassignment move(Partition partition, List<Integer> target, String reason) {
+        return new PlannedReassignment(
                 partition.topic().name(),
                 partition.topic().id(),
                 partition.number(),
@@ -287,13 +287,13 @@ public final class ReplicaBalancer {
 
     /** Returns a step from the most loaded broker that can shed a replica to the least loaded one that can take it. */
     private Optional<Step> best() {
-        List<Holder> byFullness = new ArrayList<>(holders.values());
-        byFullness.sort(Comparator.comparingDouble(Holder::fullness).thenComparing(Holder::id));
-        for (int from = byFullness.size() - 1; from > 0; from--) {
+        List<BrokerUsage> byLoad = new ArrayList<>(usageByBroker.values());
+        byLoad.sort(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id));
+        for (int from = byLoad.size() - 1; from > 0; from--) {
             for (int to = 0; to < from; to++) {
-                Optional<Step> step = full.contains(byFullness.get(to).id)
+                Optional<Step> step = full.contains(byLoad.get(to).id)
                         ? Optional.empty()
-                        : best(byFullness.get(from), byFullness.get(to));
+                        : best(byLoad.get(from), byLoad.get(to));
                 if (step.isPresent()) {
                     return step;
                 }
@@ -302,44 +302,44 @@ public final class ReplicaBalancer {
         return Optional.empty();
     }
 
-    private Optional<Step> best(Holder from, Holder to) {
-        double margin = MARGIN * weights.usual() / Math.max(from.capacity, to.capacity);
+    private Optional<Step> best(BrokerUsage from, BrokerUsage to) {
+        double margin = MARGIN * weights.mean() / Math.max(from.capacity, to.capacity);
         Step best = null;
         for (Partition partition : from.movable) {
             double weight = partition.weight();
             if (partition.replicas().contains(to.id)
-                    || to.fullnessWith(weight) > from.fullness() - margin
-                    || from.fullnessWith(-weight) < to.fullness()
-                    || inRackOf(to, from, partition) > inRackOf(from, from, partition)) {
+                    || to.relativeLoadWith(weight) > from.relativeLoad() - margin
+                    || from.relativeLoadWith(-weight) < to.relativeLoad()
+                    || replicasInRackOf(to, from, partition) > replicasInRackOf(from, from, partition)) {
                 continue;
             }
             // This is half the reduction in the sum of squares.
             double gain =
-                    weight * (from.fullness() - to.fullness() - weight * (1 / from.capacity + 1 / to.capacity) / 2);
-            boolean leads = partition.replicas().get(0) == from.id;
-            boolean evensLeaders = leads == (from.preferredWith(0) > to.preferredWith(1));
-            if (best == null || gain > best.gain() || (gain == best.gain() && evensLeaders && !best.evensLeaders())) {
-                best = new Step(from, to, partition, gain, evensLeaders);
+                    weight * (from.relativeLoad() - to.relativeLoad() - weight * (1 / from.capacity + 1 / to.capacity) / 2);
+            boolean isPreferredLeader = partition.replicas().get(0) == from.id;
+            boolean balancesLeaders = isPreferredLeader == (from.preferredWith(0) > to.preferredWith(1));
+            if (best == null || gain > best.gain() || (gain == best.gain() && balancesLeaders && !best.balancesLeaders())) {
+                best = new Step(from, to, partition, gain, balancesLeaders);
             }
         }
         return Optional.ofNullable(best);
     }
 
     /** Counts the partition's replicas in a broker's rack, excluding the one that is leaving. */
-    private long inRackOf(Holder broker, Holder leaves, Partition partition) {
+    private long replicasInRackOf(BrokerUsage broker, BrokerUsage leaving, Partition partition) {
         return broker.rack.isEmpty()
                 ? 0
                 : partition.replicas().stream()
-                        .filter(other -> other != leaves.id
+                        .filter(other -> other != leaving.id
                                 && metadata.broker(other)
                                         .flatMap(BrokerRegistration::rack)
                                         .equals(broker.rack))
                         .count();
     }
 
-    private ReplicaMove take(Step step) {
-        Holder from = step.from();
-        Holder to = step.to();
+    private PlannedReassignment applyMove(Step step) {
+        BrokerUsage from = step.from();
+        BrokerUsage to = step.to();
         Partition partition = step.partition();
         String reason = String.format(
                 Locale.ROOT,
@@ -348,50 +348,50 @@ public final class ReplicaBalancer {
                 100 * relative(from),
                 to.id,
                 100 * relative(to));
-        return take(partition, from, to, reason);
+        return applyMove(partition, from, to, reason);
     }
 
-    private ReplicaMove take(Partition partition, Holder from, Holder to, String reason) {
+    private PlannedReassignment applyMove(Partition partition, BrokerUsage from, BrokerUsage to, String reason) {
         List<Integer> target = new ArrayList<>(partition.replicas());
         target.replaceAll(id -> id == from.id ? to.id : id);
-        boolean leads = partition.replicas().get(0) == from.id;
-        count(from, partition, leads, -1);
-        count(to, partition, leads, 1);
+        boolean isPreferredLeader = partition.replicas().get(0) == from.id;
+        account(from, partition, isPreferredLeader, -1);
+        account(to, partition, isPreferredLeader, 1);
         partition.replicas().stream()
-                .map(holders::get)
+                .map(usageByBroker::get)
                 .filter(Objects::nonNull)
-                .forEach(holder -> holder.movable.remove(partition));
+                .forEach(usage -> usage.movable.remove(partition));
         return move(partition, target, reason);
     }
 
-    private void count(Holder holder, Partition partition, boolean leads, int sign) {
-        holder.carried += sign * partition.weight();
-        holder.replicas += sign;
-        holder.preferred += leads ? sign : 0;
-        holder.bytesInPerSecond += sign * weights.bytesInPerSecond(partition.id());
-        holder.sizeBytes += sign * weights.sizeBytes(partition.id());
+    private void account(BrokerUsage usage, Partition partition, boolean isPreferredLeader, int sign) {
+        usage.carried += sign * partition.weight();
+        usage.replicas += sign;
+        usage.preferred += isPreferredLeader ? sign : 0;
+        usage.bytesInPerSecond += sign * weights.bytesInPerSecond(partition.id());
+        usage.sizeBytes += sign * weights.sizeBytes(partition.id());
     }
 
-    private double relative(Holder holder) {
+    private double relative(BrokerUsage usage) {
         double carried = 0;
         double capacity = 0;
-        for (Holder each : holders.values()) {
+        for (BrokerUsage each : usageByBroker.values()) {
             carried += each.carried;
             capacity += each.capacity;
         }
-        return carried == 0 ? 1 : holder.fullness() / (carried / capacity);
+        return carried == 0 ? 1 : usage.relativeLoad() / (carried / capacity);
     }
 
     private NavigableMap<Integer, Share> shares() {
         NavigableMap<Integer, Share> shares = new TreeMap<>();
-        holders.forEach((id, holder) -> shares.put(
+        usageByBroker.forEach((id, usage) -> shares.put(
                 id,
                 new Share(
-                        holder.replicas,
-                        holder.preferred,
-                        holder.bytesInPerSecond,
-                        holder.sizeBytes,
-                        relative(holder))));
+                        usage.replicas,
+                        usage.preferred,
+                        usage.bytesInPerSecond,
+                        usage.sizeBytes,
+                        relative(usage))));
         return shares;
     }
 }

@@ -2,7 +2,7 @@ package io.millrace.controller.placement;
 
 import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.balance.PartitionLoad;
-import io.millrace.controller.balance.Situation;
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.metadata.TopicMetadata;
 import java.util.HashMap;
 import java.util.Map;
@@ -15,7 +15,7 @@ import java.util.Map;
  */
 public final class ReplicaWeights {
     /** Equal weights, for use when no load is known. */
-    public static final ReplicaWeights ALIKE = new ReplicaWeights(Map.of(), Map.of(), 1);
+    public static final ReplicaWeights UNIFORM = new ReplicaWeights(Map.of(), Map.of(), 1);
 
     /**
      * Shares are computed against at least these cluster-wide totals, so that negligible load does not affect the
@@ -23,60 +23,60 @@ public final class ReplicaWeights {
      */
     private static final double BYTES_PER_SECOND_MIN = 10 << 20;
 
-    private static final double BYTES_KEPT_MIN = 10L << 30;
+    private static final double BYTES_STORED_MIN = 10L << 30;
 
-    private final Map<PartitionId, Situation.Led> led;
-    private final Map<PartitionId, Double> known;
-    private final double usual;
+    private final Map<PartitionId, BalancerInput.LeaderReport> reports;
+    private final Map<PartitionId, Double> byPartition;
+    private final double mean;
 
-    private ReplicaWeights(Map<PartitionId, Situation.Led> led, Map<PartitionId, Double> known, double usual) {
-        this.led = led;
-        this.known = known;
-        this.usual = usual;
+    private ReplicaWeights(Map<PartitionId, BalancerInput.LeaderReport> reports, Map<PartitionId, Double> byPartition, double mean) {
+        this.reports = reports;
+        this.byPartition = byPartition;
+        this.mean = mean;
     }
 
-    public static ReplicaWeights of(Situation situation) {
-        Map<PartitionId, Situation.Led> led = situation.led();
+    public static ReplicaWeights of(BalancerInput input) {
+        Map<PartitionId, BalancerInput.LeaderReport> reports = input.leaders();
         double written = 0;
-        double kept = 0;
-        for (Situation.Led one : led.values()) {
+        double stored = 0;
+        for (BalancerInput.LeaderReport one : reports.values()) {
             written += one.load().bytesInPerSecond();
-            kept += one.load().sizeBytes();
+            stored += one.load().sizeBytes();
         }
-        int partitions = situation.metadata().topics().values().stream()
+        int partitions = input.metadata().topics().values().stream()
                 .mapToInt(TopicMetadata::partitionCount)
                 .sum();
         Map<PartitionId, Double> weights = new HashMap<>();
         double sum = 0;
-        for (Map.Entry<PartitionId, Situation.Led> one : led.entrySet()) {
+        for (Map.Entry<PartitionId, BalancerInput.LeaderReport> one : reports.entrySet()) {
             PartitionLoad load = one.getValue().load();
             double share = (load.bytesInPerSecond() / Math.max(written, BYTES_PER_SECOND_MIN)
-                            + load.sizeBytes() / Math.max(kept, BYTES_KEPT_MIN))
+                            + load.sizeBytes() / Math.max(stored, BYTES_STORED_MIN))
                     / 2;
             weights.put(one.getKey(), 1 + partitions * share);
             sum += share;
         }
-        return new ReplicaWeights(led, weights, 1 + sum);
+        return new ReplicaWeights(reports, weights, 1 + sum);
     }
 
     double of(PartitionId partition) {
-        return known.getOrDefault(partition, 1.0);
+        return byPartition.getOrDefault(partition, 1.0);
     }
 
     /** Returns the write rate of each replica, or 0 if it is unknown. */
     long bytesInPerSecond(PartitionId partition) {
-        Situation.Led leader = led.get(partition);
+        BalancerInput.LeaderReport leader = reports.get(partition);
         return leader == null ? 0 : leader.load().bytesInPerSecond();
     }
 
     /** Returns the size of each replica, or 0 if it is unknown. */
     long sizeBytes(PartitionId partition) {
-        Situation.Led leader = led.get(partition);
+        BalancerInput.LeaderReport leader = reports.get(partition);
         return leader == null ? 0 : leader.load().sizeBytes();
     }
 
     /** Returns the mean weight, which is assumed for new partitions. */
-    double usual() {
-        return usual;
+    double mean() {
+        return mean;
     }
 }

@@ -38,7 +38,7 @@ public final class SimulatedLeaders {
                         1,
                         TOPIC,
                         replicationFactor,
-                        Placement.place(registered, alive, ReplicaWeights.ALIKE, partitions, replicationFactor),
+                        Placement.place(registered, alive, ReplicaWeights.UNIFORM, partitions, replicationFactor),
                         new TreeMap<>()));
         partitions().forEach(id -> leaders.put(id, topic().preferredLeader(id.partition())));
     }
@@ -67,12 +67,12 @@ public final class SimulatedLeaders {
         }
     }
 
-    void take(LeaderMove move) {
+    void applyTransfer(LeaderMove move) {
         leaders.put(move.id(), move.to());
     }
 
     /** Returns the balancer's input with a fresh report from every broker. */
-    public Situation situation(ToLongFunction<PartitionId> bytesPerSecond) {
+    public BalancerInput balancerInput(ToLongFunction<PartitionId> bytesPerSecond) {
         TreeMap<Integer, LoadReport> reports = new TreeMap<>();
         for (int broker : alive) {
             List<PartitionLoad> led = new ArrayList<>();
@@ -88,7 +88,7 @@ public final class SimulatedLeaders {
                             new BrokerLoad(broker, full.contains(broker), List.of(new TopicLoad(topic().id(), led))),
                             nowMillis));
         }
-        return new Situation(metadata, alive, Set.of(), reports, nowMillis);
+        return new BalancerInput(metadata, alive, Set.of(), reports, nowMillis);
     }
 
     Map<Integer, Integer> leaderCounts() {

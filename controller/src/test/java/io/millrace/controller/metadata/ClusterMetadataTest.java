@@ -44,9 +44,9 @@ class ClusterMetadataTest {
 
     @Test
     void staleClaimDoesNotDeposeTheController() {
-        ClusterMetadata ruled = apply(cluster(), new MetadataCommand.ClaimController(1, 2, "x"));
+        ClusterMetadata claimed = apply(cluster(), new MetadataCommand.ClaimController(1, 2, "x"));
 
-        Applied late = ruled.apply(3, new MetadataCommand.ClaimController(1, 3, "x"));
+        Applied late = claimed.apply(3, new MetadataCommand.ClaimController(1, 3, "x"));
 
         assertThat(late.result()).isEqualTo(new MetadataResult.StaleController(2));
         assertThat(late.next().controllerId()).isEqualTo(OptionalInt.of(2));
@@ -120,12 +120,12 @@ class ClusterMetadataTest {
     @ParameterizedTest
     @MethodSource("commandsOfEpochOne")
     void commandFromADeposedControllerChangesNothing(MetadataCommand command) {
-        ClusterMetadata ruledByAnother = apply(clusterWithOrders(), new MetadataCommand.ClaimController(1, 2, "c"));
+        ClusterMetadata claimedByAnother = apply(clusterWithOrders(), new MetadataCommand.ClaimController(1, 2, "c"));
 
-        Applied applied = ruledByAnother.apply(7, command);
+        Applied applied = claimedByAnother.apply(7, command);
 
         assertThat(applied.result()).isEqualTo(new MetadataResult.StaleController(2));
-        assertThat(applied.next()).isEqualTo(ruledByAnother.skip(7));
+        assertThat(applied.next()).isEqualTo(claimedByAnother.skip(7));
     }
 
     private static ClusterMetadata clusterWithOrders() {
@@ -134,8 +134,8 @@ class ClusterMetadataTest {
 
     @Test
     void rebalancingFlagSurvivesControllerChangesUntilCleared() {
-        ClusterMetadata begun = apply(clusterWithOrders(), new MetadataCommand.SetRebalancing(1, true));
-        ClusterMetadata inherited = apply(begun, new MetadataCommand.ClaimController(1, 2, "c"));
+        ClusterMetadata started = apply(clusterWithOrders(), new MetadataCommand.SetRebalancing(1, true));
+        ClusterMetadata inherited = apply(started, new MetadataCommand.ClaimController(1, 2, "c"));
         for (MetadataCommand command : List.of(
                 register(2, 4),
                 new MetadataCommand.DeleteTopic(2, "orders", 5),
@@ -247,46 +247,46 @@ class ClusterMetadataTest {
 
     @Test
     void partitionIsOnOldAndNewBrokersUntilItsReassignmentCompletes() {
-        ClusterMetadata moving = apply(clusterWithOrders(), reassign(1, 1, 2, 3));
-        TopicMetadata topic = orders(moving);
+        ClusterMetadata reassigning = apply(clusterWithOrders(), reassign(1, 1, 2, 3));
+        TopicMetadata topic = orders(reassigning);
 
         assertThat(topic.replicas(1)).containsExactly(3, 1);
-        assertThat(topic.wanted(1)).containsExactly(2, 3);
-        assertThat(List.of(1, 2, 3)).allMatch(broker -> topic.isOn(broker, 1));
+        assertThat(topic.targetReplicas(1)).containsExactly(2, 3);
+        assertThat(List.of(1, 2, 3)).allMatch(broker -> topic.hasReplicaOn(broker, 1));
         assertThat(topic.target(0)).isEmpty();
-        assertThat(moving.replicasOn(2)).isEqualTo(2);
+        assertThat(reassigning.replicasOn(2)).isEqualTo(2);
 
-        TopicMetadata moved = orders(apply(moving, complete(1, 1, 6)));
-        assertThat(moved.replicas(1)).containsExactly(2, 3);
-        assertThat(moved.target(1)).isEmpty();
-        assertThat(moved.isOn(1, 1)).isFalse();
-        assertThat(moved.founders(1)).as("never changes").containsExactly(3, 1);
-        assertThat(moved.replicas(0)).containsExactly(1, 2);
+        TopicMetadata reassigned = orders(apply(reassigning, complete(1, 1, 6)));
+        assertThat(reassigned.replicas(1)).containsExactly(2, 3);
+        assertThat(reassigned.target(1)).isEmpty();
+        assertThat(reassigned.hasReplicaOn(1, 1)).isFalse();
+        assertThat(reassigned.bootstrapReplicas(1)).as("never changes").containsExactly(3, 1);
+        assertThat(reassigned.replicas(0)).containsExactly(1, 2);
     }
 
     /** Regression test from {@code ClusterSimulation}: by then the group may exist only on the cancelled target. */
     @Test
     void cancelledTargetKeepsItsReplicasUntilAReassignmentCompletes() {
-        ClusterMetadata moving = apply(apply(clusterWithOrders(), register(1, 4)), reassign(1, 1, 2, 4));
-        ClusterMetadata cancelled = apply(moving, reassign(1, 1, 3, 1));
-        assertThat(List.of(1, 2, 3, 4)).allMatch(broker -> orders(cancelled).isOn(broker, 1));
+        ClusterMetadata reassigning = apply(apply(clusterWithOrders(), register(1, 4)), reassign(1, 1, 2, 4));
+        ClusterMetadata cancelled = apply(reassigning, reassign(1, 1, 3, 1));
+        assertThat(List.of(1, 2, 3, 4)).allMatch(broker -> orders(cancelled).hasReplicaOn(broker, 1));
         assertThat(cancelled.replicasOn(4)).isEqualTo(1);
 
         ClusterMetadata another = apply(cancelled, reassign(1, 1, 3, 4));
-        assertThat(List.of(1, 2, 3, 4)).allMatch(broker -> orders(another).isOn(broker, 1));
+        assertThat(List.of(1, 2, 3, 4)).allMatch(broker -> orders(another).hasReplicaOn(broker, 1));
 
-        TopicMetadata moved = orders(apply(another, complete(1, 1, 9)));
-        assertThat(moved.replicas(1)).containsExactly(3, 4);
-        assertThat(List.of(1, 2)).noneMatch(broker -> moved.isOn(broker, 1));
+        TopicMetadata reassigned = orders(apply(another, complete(1, 1, 9)));
+        assertThat(reassigned.replicas(1)).containsExactly(3, 4);
+        assertThat(List.of(1, 2)).noneMatch(broker -> reassigned.hasReplicaOn(broker, 1));
     }
 
     @Test
     void lateCompletionOfAnEarlierReassignmentIsIgnored() {
-        ClusterMetadata moving = apply(apply(clusterWithOrders(), reassign(1, 1, 2, 3)), reassign(1, 1, 3, 1));
+        ClusterMetadata reassigning = apply(apply(clusterWithOrders(), reassign(1, 1, 2, 3)), reassign(1, 1, 3, 1));
 
-        Applied late = moving.apply(8, complete(1, 1, 6));
+        Applied late = reassigning.apply(8, complete(1, 1, 6));
         assertThat(late.result()).isEqualTo(new MetadataResult.Changed(0));
-        assertThat(orders(late.next())).isEqualTo(orders(moving));
+        assertThat(orders(late.next())).isEqualTo(orders(reassigning));
 
         Applied done = late.next().apply(9, complete(1, 1, 7));
         assertThat(done.result()).isEqualTo(new MetadataResult.Changed(1));
@@ -366,10 +366,10 @@ class ClusterMetadataTest {
         ClusterMetadata metadata = apply(clusterWithOrders(), register(1, 4));
         metadata = apply(metadata, settings(OptionalInt.empty(), Map.of("a", "all", "b", "all")));
         metadata = apply(metadata, settings(OptionalInt.of(4), Map.of("b", "own", "c", "own")));
-        DynamicSettings given = metadata.brokerSettings();
-        assertThat(given.of(1)).isEqualTo(Map.of("a", "all", "b", "all"));
-        assertThat(given.of(4)).isEqualTo(Map.of("a", "all", "b", "own", "c", "own"));
-        assertThat(given.combinations()).containsExactly(given.of(1), given.of(4));
+        DynamicSettings overrides = metadata.brokerSettings();
+        assertThat(overrides.of(1)).isEqualTo(Map.of("a", "all", "b", "all"));
+        assertThat(overrides.of(4)).isEqualTo(Map.of("a", "all", "b", "own", "c", "own"));
+        assertThat(overrides.combinations()).containsExactly(overrides.of(1), overrides.of(4));
 
         metadata = apply(metadata, settings(OptionalInt.empty(), Map.of()));
         assertThat(metadata.brokerSettings().of(4)).isEqualTo(Map.of("b", "own", "c", "own"));
@@ -429,13 +429,13 @@ class ClusterMetadataTest {
 
     @Test
     void brokerMayReregisterWithANewAddress() {
-        BrokerRegistration moved = new BrokerRegistration(
+        BrokerRegistration reassigned = new BrokerRegistration(
                 1, "directory-1", new Endpoint("elsewhere", 1), new Endpoint("elsewhere", 2), Optional.empty());
 
         ClusterMetadata metadata =
-                apply(cluster(1), new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.empty(), moved));
+                apply(cluster(1), new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.empty(), reassigned));
 
-        assertThat(metadata.broker(1)).contains(moved);
+        assertThat(metadata.broker(1)).contains(reassigned);
     }
 
     @Test

@@ -3,9 +3,9 @@ package io.millrace.controller.metadata;
 import static io.millrace.controller.Samples.broker;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.controller.MetadataCodec;
+import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.controller.Samples;
-import io.millrace.partition.raft.Payload;
+import io.millrace.partition.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -63,7 +63,7 @@ class MetadataHistoryTest {
                 case 24, 25 -> new MetadataCommand.AllocateProducerIds(epoch, brokerId);
                 case 26, 27, 28, 29, 30 ->
                     new MetadataCommand.ReassignPartitions(epoch, targets(random, name, topicId(name)));
-                case 31, 32, 33 -> new MetadataCommand.CompleteReassignments(epoch, done(random, name, topicId(name)));
+                case 31, 32, 33 -> new MetadataCommand.CompleteReassignments(epoch, completions(random, name, topicId(name)));
                 case 34, 35 ->
                     new MetadataCommand.SetBrokerState(
                             epoch, broker, random.nextBoolean() ? BrokerState.DRAINING : BrokerState.ACTIVE);
@@ -86,7 +86,7 @@ class MetadataHistoryTest {
         }
 
         /** Returns completion reports for all of a topic's reassignments, sometimes with a stale index. */
-        private List<MetadataCommand.PartitionReassigned> done(Random random, String topic, long topicId) {
+        private List<MetadataCommand.PartitionReassigned> completions(Random random, String topic, long topicId) {
             return known.topic(topic).map(TopicMetadata::reassignments).orElse(new TreeMap<>()).entrySet().stream()
                     .map(open -> new MetadataCommand.PartitionReassigned(
                             topic, topicId, open.getKey(), open.getValue().index() - (random.nextInt(4) == 0 ? 1 : 0)))
@@ -160,11 +160,11 @@ class MetadataHistoryTest {
             }
             assertThat(applied.next().brokers().keySet())
                     .containsAll(applied.next().draining())
-                    .containsAll(holders(applied.next()));
+                    .containsAll(assignedBrokers(applied.next()));
             applied.next()
                     .topics()
                     .values()
-                    .forEach(topic -> checkMoves(before.topic(topic.name()).orElse(topic), topic));
+                    .forEach(topic -> checkReassignments(before.topic(topic.name()).orElse(topic), topic));
         }
 
         // Make sure that the generated histories are meaningful.
@@ -187,28 +187,28 @@ class MetadataHistoryTest {
         }
     }
 
-    private static List<Integer> holders(ClusterMetadata metadata) {
-        List<Integer> holders = new ArrayList<>();
+    private static List<Integer> assignedBrokers(ClusterMetadata metadata) {
+        List<Integer> assignedBrokers = new ArrayList<>();
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
-                holders.addAll(topic.replicas(partition));
-                holders.addAll(topic.wanted(partition));
+                assignedBrokers.addAll(topic.replicas(partition));
+                assignedBrokers.addAll(topic.targetReplicas(partition));
             }
         }
-        return holders;
+        return assignedBrokers;
     }
 
     /**
      * Checks that no broker is listed twice, that replicas change only to the target, and that bootstrap replicas never
      * change.
      */
-    private static void checkMoves(TopicMetadata before, TopicMetadata after) {
+    private static void checkReassignments(TopicMetadata before, TopicMetadata after) {
         for (int partition = 0; partition < after.partitionCount(); partition++) {
             assertThat(after.replicas(partition)).doesNotHaveDuplicates().isNotEmpty();
-            assertThat(after.wanted(partition)).doesNotHaveDuplicates().isNotEmpty();
+            assertThat(after.targetReplicas(partition)).doesNotHaveDuplicates().isNotEmpty();
             if (before.id() == after.id() && before.hasPartition(partition)) {
-                assertThat(after.founders(partition)).isEqualTo(before.founders(partition));
-                assertThat(after.replicas(partition)).isIn(before.replicas(partition), before.wanted(partition));
+                assertThat(after.bootstrapReplicas(partition)).isEqualTo(before.bootstrapReplicas(partition));
+                assertThat(after.replicas(partition)).isIn(before.replicas(partition), before.targetReplicas(partition));
             }
         }
     }

@@ -35,18 +35,18 @@ class TopicSettingsTest {
     void retentionCanBeLimited() {
         assertThat(TopicSettings.DEFAULT.retentionMillis()).isEmpty();
         assertThat(TopicSettings.DEFAULT.retentionBytes()).isEmpty();
-        TopicSettings given = TopicSettings.of(Map.of("retention.ms", "60000", "retention.bytes", "unlimited"));
-        assertThat(given.retentionMillis()).hasValue(60_000);
-        assertThat(given.retentionBytes()).hasValue(TopicSettings.NO_LIMIT);
-        assertThat(given.toMap()).containsEntry("retention.ms", "60000").containsEntry("retention.bytes", "unlimited");
+        TopicSettings parsedSettings = TopicSettings.of(Map.of("retention.ms", "60000", "retention.bytes", "unlimited"));
+        assertThat(parsedSettings.retentionMillis()).hasValue(60_000);
+        assertThat(parsedSettings.retentionBytes()).hasValue(TopicSettings.NO_LIMIT);
+        assertThat(parsedSettings.toMap()).containsEntry("retention.ms", "60000").containsEntry("retention.bytes", "unlimited");
     }
 
     @Test
     void minusOneMeansUnlimitedRetention() {
-        TopicSettings given = TopicSettings.of(Map.of("retention.ms", "-1", "retention.bytes", "-1"));
+        TopicSettings parsedSettings = TopicSettings.of(Map.of("retention.ms", "-1", "retention.bytes", "-1"));
 
-        assertThat(given.retentionMillis()).hasValue(TopicSettings.NO_LIMIT);
-        assertThat(given.retentionBytes()).hasValue(TopicSettings.NO_LIMIT);
+        assertThat(parsedSettings.retentionMillis()).hasValue(TopicSettings.NO_LIMIT);
+        assertThat(parsedSettings.retentionBytes()).hasValue(TopicSettings.NO_LIMIT);
     }
 
     @Test
@@ -120,9 +120,9 @@ class TopicSettingsTest {
         TopicSettings two = TopicSettings.of(Map.of("min.insync.replicas", "2"));
         assertThat(two.minInSyncReplicas()).isEqualTo(2);
         assertThat(two.toMap()).containsEntry("min.insync.replicas", "2");
-        assertThat(two.problemWith(2)).isEmpty();
-        assertThat(two.problemWith(1)).contains("min.insync.replicas is 2, which exceeds the replication factor of 1");
-        assertThat(TopicSettings.DEFAULT.problemWith(1)).isEmpty();
+        assertThat(two.validateReplicationFactor(2)).isEmpty();
+        assertThat(two.validateReplicationFactor(1)).contains("min.insync.replicas is 2, which exceeds the replication factor of 1");
+        assertThat(TopicSettings.DEFAULT.validateReplicationFactor(1)).isEmpty();
     }
 
     @ParameterizedTest
@@ -147,7 +147,7 @@ class TopicSettingsTest {
                 "min.insync.replicas=0            | min.insync.replicas must be a number from 1 to 100, not 0",
                 "retention=5                      | unknown topic setting retention; valid settings are flush.policy"
             })
-    void whatMakesNoSenseIsRefusedWithAReason(String settings, String reason) {
+    void invalidSettingIsRejectedWithAReason(String settings, String reason) {
         assertThatThrownBy(() -> TopicSettings.of(parsed(settings)))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining(reason);

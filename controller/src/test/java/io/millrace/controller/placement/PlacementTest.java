@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.Samples;
 import io.millrace.controller.balance.SimulatedLeaders;
-import io.millrace.controller.balance.Situation;
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
@@ -37,12 +37,12 @@ class PlacementTest {
     void replicaAndLeaderCountsDifferByAtMostOneOnAnEmptyCluster(
             @ForAll @IntRange(min = 1, max = 12) int brokers,
             @ForAll @IntRange(min = 1, max = 60) int partitions,
-            @ForAll @IntRange(min = 1, max = 5) int wanted) {
-        int replicationFactor = Math.min(wanted, brokers);
+            @ForAll @IntRange(min = 1, max = 5) int requestedFactor) {
+        int replicationFactor = Math.min(requestedFactor, brokers);
         ClusterMetadata metadata = brokers(brokers);
 
         List<List<Integer>> placed = Placement.place(
-                metadata, metadata.brokers().keySet(), ReplicaWeights.ALIKE, partitions, replicationFactor);
+                metadata, metadata.brokers().keySet(), ReplicaWeights.UNIFORM, partitions, replicationFactor);
 
         assertThat(placed).hasSize(partitions);
         assertThat(placed)
@@ -79,25 +79,25 @@ class PlacementTest {
     void imbalanceNeverGrowsForAnyWeights(@ForAll long seed) {
         Random random = new Random(seed);
         ClusterMetadata metadata = unevenCluster(random);
-        boolean alike = random.nextBoolean();
-        for (int id : alike ? Set.<Integer>of() : metadata.brokers().keySet()) {
+        boolean equalCapacity = random.nextBoolean();
+        for (int id : equalCapacity ? Set.<Integer>of() : metadata.brokers().keySet()) {
             BrokerRegistration other = withCapacity(id, 0.5 + random.nextInt(6) / 2.0);
             metadata =
                     apply(metadata, new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), other));
         }
         ClusterMetadata known = metadata;
         ReplicaWeights weights = RandomWeights.of(known, random);
-        Map<Integer, Double> before = RandomWeights.carried(known, weights);
+        Map<Integer, Double> before = RandomWeights.loads(known, weights);
 
         List<List<Integer>> placed = Placement.place(
-                known, known.brokers().keySet(), weights, 1 + random.nextInt(30), alike ? 1 + random.nextInt(3) : 1);
+                known, known.brokers().keySet(), weights, 1 + random.nextInt(30), equalCapacity ? 1 + random.nextInt(3) : 1);
 
         Map<Integer, Double> after = new TreeMap<>(before);
         placed.stream()
                 .flatMap(List::stream)
-                .forEach(id -> after.merge(id, weights.usual() / RandomWeights.capacity(known, id), Double::sum));
+                .forEach(id -> after.merge(id, weights.mean() / RandomWeights.capacity(known, id), Double::sum));
         double replica = known.brokers().values().stream()
-                .mapToDouble(broker -> weights.usual() / broker.capacity())
+                .mapToDouble(broker -> weights.mean() / broker.capacity())
                 .max()
                 .orElseThrow();
         assertThat(difference(after)).isLessThanOrEqualTo(Math.max(replica, difference(before)) + 1e-9);
@@ -112,14 +112,14 @@ class PlacementTest {
         List<List<Integer>> placed = Placement.place(
                 metadata,
                 metadata.brokers().keySet(),
-                ReplicaWeights.ALIKE,
+                ReplicaWeights.UNIFORM,
                 1 + random.nextInt(6),
                 1 + random.nextInt(3));
 
         Map<Integer, Integer> leaders = leaderCounts(metadata.brokers().keySet(), allPartitions(metadata));
         Map<Integer, Integer> chosen = new TreeMap<>(leaders);
         placed.forEach(replicas -> chosen.merge(replicas.get(0), 1, Integer::sum));
-        assertThat(unevenness(chosen)).isEqualTo(leastUnevenness(leaders, placed, 0));
+        assertThat(sumOfSquares(chosen)).isEqualTo(minSumOfSquares(leaders, placed, 0));
     }
 
     @Property(tries = 100)
@@ -130,7 +130,7 @@ class PlacementTest {
         Collections.shuffle(alive, random);
         alive = alive.subList(0, 3);
 
-        assertThat(Placement.place(metadata, alive, ReplicaWeights.ALIKE, 10, 2).stream()
+        assertThat(Placement.place(metadata, alive, ReplicaWeights.UNIFORM, 10, 2).stream()
                         .flatMap(List::stream))
                 .isSubsetOf(alive);
     }
@@ -141,8 +141,8 @@ class PlacementTest {
         List<Integer> backwards = new ArrayList<>(metadata.brokers().keySet());
         Collections.reverse(backwards);
 
-        assertThat(Placement.place(metadata, backwards, ReplicaWeights.ALIKE, 20, 3))
-                .isEqualTo(Placement.place(metadata, metadata.brokers().keySet(), ReplicaWeights.ALIKE, 20, 3));
+        assertThat(Placement.place(metadata, backwards, ReplicaWeights.UNIFORM, 20, 3))
+                .isEqualTo(Placement.place(metadata, metadata.brokers().keySet(), ReplicaWeights.UNIFORM, 20, 3));
     }
 
     @Example
@@ -150,7 +150,7 @@ class PlacementTest {
         ClusterMetadata metadata = brokers(6);
 
         List<List<Integer>> placed =
-                Placement.place(metadata, metadata.brokers().keySet(), ReplicaWeights.ALIKE, 30, 3);
+                Placement.place(metadata, metadata.brokers().keySet(), ReplicaWeights.UNIFORM, 30, 3);
 
         for (int broker : metadata.brokers().keySet()) {
             assertThat(placed.stream()
@@ -168,7 +168,7 @@ class PlacementTest {
         List<List<Integer>> placed = Placement.place(
                 metadata,
                 metadata.brokers().keySet(),
-                ReplicaWeights.ALIKE,
+                ReplicaWeights.UNIFORM,
                 ClusterMetadata.PARTITIONS_PER_TOPIC_MAX,
                 3);
 
@@ -181,8 +181,8 @@ class PlacementTest {
             @ForAll @IntRange(min = 1, max = 4) int racks,
             @ForAll @IntRange(min = 1, max = 3) int brokersPerRack,
             @ForAll @IntRange(min = 1, max = 40) int partitions,
-            @ForAll @IntRange(min = 1, max = 5) int wanted) {
-        int replicationFactor = Math.min(wanted, racks * brokersPerRack);
+            @ForAll @IntRange(min = 1, max = 5) int requestedFactor) {
+        int replicationFactor = Math.min(requestedFactor, racks * brokersPerRack);
         ClusterMetadata metadata = cluster();
         for (int id = 0; id < racks * brokersPerRack; id++) {
             metadata = with(metadata, id, "rack-" + id % racks, 1);
@@ -190,7 +190,7 @@ class PlacementTest {
         ClusterMetadata known = metadata;
 
         List<List<Integer>> placed =
-                Placement.place(known, known.brokers().keySet(), ReplicaWeights.ALIKE, partitions, replicationFactor);
+                Placement.place(known, known.brokers().keySet(), ReplicaWeights.UNIFORM, partitions, replicationFactor);
 
         assertThat(placed).allSatisfy(replicas -> {
             Map<Integer, Integer> inRack = new TreeMap<>();
@@ -217,7 +217,7 @@ class PlacementTest {
 
         Map<Integer, Integer> counts = replicaCounts(
                 metadata.brokers().keySet(),
-                Placement.place(metadata, metadata.brokers().keySet(), ReplicaWeights.ALIKE, 60, 1).stream());
+                Placement.place(metadata, metadata.brokers().keySet(), ReplicaWeights.UNIFORM, 60, 1).stream());
 
         for (BrokerRegistration one : metadata.brokers().values()) {
             for (BrokerRegistration other : metadata.brokers().values()) {
@@ -232,7 +232,7 @@ class PlacementTest {
         ClusterMetadata metadata = with(with(with(cluster(), 1, "", 1), 2, "", 1), 3, "", 2);
 
         List<List<Integer>> placed =
-                Placement.place(metadata, metadata.brokers().keySet(), ReplicaWeights.ALIKE, 8, 3);
+                Placement.place(metadata, metadata.brokers().keySet(), ReplicaWeights.UNIFORM, 8, 3);
 
         assertThat(leaderCounts(metadata.brokers().keySet(), placed.stream())).isEqualTo(Map.of(1, 2, 2, 2, 3, 4));
     }
@@ -240,16 +240,16 @@ class PlacementTest {
     @Example
     void heavilyLoadedBrokersGetFewerNewReplicas() {
         SimulatedLeaders cluster = new SimulatedLeaders(4, 8, 1);
-        Function<Situation, Map<Integer, Integer>> placed = situation -> replicaCounts(
+        Function<BalancerInput, Map<Integer, Integer>> placed = input -> replicaCounts(
                 cluster.metadata.brokers().keySet(),
-                Placement.place(cluster.metadata, cluster.alive, ReplicaWeights.of(situation), 8, 1).stream());
+                Placement.place(cluster.metadata, cluster.alive, ReplicaWeights.of(input), 8, 1).stream());
 
-        assertThat(placed.apply(cluster.situation(id -> 0)).values()).containsOnly(2);
-        assertThat(placed.apply(cluster.situation(id -> 100)).values())
+        assertThat(placed.apply(cluster.balancerInput(id -> 0)).values()).containsOnly(2);
+        assertThat(placed.apply(cluster.balancerInput(id -> 100)).values())
                 .as("negligible load is ignored")
                 .containsOnly(2);
         Map<Integer, Integer> busy = placed.apply(
-                cluster.situation(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 20_000_000 : 5_000_000));
+                cluster.balancerInput(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 20_000_000 : 5_000_000));
         assertThat(busy.get(1)).isLessThan(2);
         assertThat(busy.values().stream().mapToInt(Integer::intValue).sum()).isEqualTo(8);
     }
@@ -265,9 +265,9 @@ class PlacementTest {
     void impossiblePlacementIsRejected() {
         ClusterMetadata metadata = brokers(2);
 
-        assertThatThrownBy(() -> Placement.place(metadata, List.of(1, 2), ReplicaWeights.ALIKE, 1, 3))
+        assertThatThrownBy(() -> Placement.place(metadata, List.of(1, 2), ReplicaWeights.UNIFORM, 1, 3))
                 .isInstanceOf(IllegalArgumentException.class);
-        assertThatThrownBy(() -> Placement.place(metadata, List.of(1, 2), ReplicaWeights.ALIKE, 0, 1))
+        assertThatThrownBy(() -> Placement.place(metadata, List.of(1, 2), ReplicaWeights.UNIFORM, 0, 1))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 
@@ -296,7 +296,7 @@ class PlacementTest {
                         1,
                         name,
                         replicationFactor,
-                        Placement.place(metadata, alive, ReplicaWeights.ALIKE, partitions, replicationFactor)));
+                        Placement.place(metadata, alive, ReplicaWeights.UNIFORM, partitions, replicationFactor)));
     }
 
     private static Stream<List<Integer>> allPartitions(ClusterMetadata metadata) {
@@ -327,23 +327,23 @@ class PlacementTest {
         return Collections.max(counts.values()) - Collections.min(counts.values());
     }
 
-    private static double difference(Map<Integer, Double> carried) {
-        return Collections.max(carried.values()) - Collections.min(carried.values());
+    private static double difference(Map<Integer, Double> loads) {
+        return Collections.max(loads.values()) - Collections.min(loads.values());
     }
 
-    private static int unevenness(Map<Integer, Integer> counts) {
+    private static int sumOfSquares(Map<Integer, Integer> counts) {
         return counts.values().stream().mapToInt(count -> count * count).sum();
     }
 
-    private static int leastUnevenness(Map<Integer, Integer> leaders, List<List<Integer>> placed, int partition) {
+    private static int minSumOfSquares(Map<Integer, Integer> leaders, List<List<Integer>> placed, int partition) {
         if (partition == placed.size()) {
-            return unevenness(leaders);
+            return sumOfSquares(leaders);
         }
         int least = Integer.MAX_VALUE;
         for (int leader : placed.get(partition)) {
             Map<Integer, Integer> with = new TreeMap<>(leaders);
             with.merge(leader, 1, Integer::sum);
-            least = Math.min(least, leastUnevenness(with, placed, partition + 1));
+            least = Math.min(least, minSumOfSquares(with, placed, partition + 1));
         }
         return least;
     }

@@ -4,7 +4,7 @@ import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LoadReport;
 import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.balance.PartitionLoad;
-import io.millrace.controller.balance.Situation;
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.TopicLoad;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -24,7 +24,7 @@ final class RandomWeights {
     /** Returns random weights, or sometimes uniform ones. */
     static ReplicaWeights of(ClusterMetadata metadata, Random random) {
         if (random.nextInt(4) == 0) {
-            return ReplicaWeights.ALIKE;
+            return ReplicaWeights.UNIFORM;
         }
         List<TopicLoad> topics = new ArrayList<>();
         for (TopicMetadata topic : metadata.topics().values()) {
@@ -32,30 +32,30 @@ final class RandomWeights {
                     topic.id(),
                     IntStream.range(0, topic.partitionCount())
                             .mapToObj(partition ->
-                                    new PartitionLoad(partition, upToE(28, random), 0, upToE(20, random), 0, 0))
+                                    new PartitionLoad(partition, logUniform(28, random), 0, logUniform(20, random), 0, 0))
                             .toList()));
         }
         // The reporting broker does not matter here.
         LoadReport report = new LoadReport(new BrokerLoad(1, false, topics), 0);
-        return ReplicaWeights.of(new Situation(
+        return ReplicaWeights.of(new BalancerInput(
                 metadata, new TreeSet<>(metadata.brokers().keySet()), Set.of(), new TreeMap<>(Map.of(1, report)), 0));
     }
 
-    private static long upToE(int power, Random random) {
+    private static long logUniform(int power, Random random) {
         return (long) Math.exp(random.nextDouble() * power);
     }
 
     /** Returns each broker's load relative to its capacity. */
-    static Map<Integer, Double> carried(ClusterMetadata metadata, ReplicaWeights weights) {
-        Map<Integer, Double> carried = new TreeMap<>();
-        metadata.brokers().keySet().forEach(id -> carried.put(id, 0.0));
+    static Map<Integer, Double> loads(ClusterMetadata metadata, ReplicaWeights weights) {
+        Map<Integer, Double> loads = new TreeMap<>();
+        metadata.brokers().keySet().forEach(id -> loads.put(id, 0.0));
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int number = 0; number < topic.partitionCount(); number++) {
                 double weight = weights.of(new PartitionId(topic.id(), number));
-                topic.replicas(number).forEach(id -> carried.merge(id, weight / capacity(metadata, id), Double::sum));
+                topic.replicas(number).forEach(id -> loads.merge(id, weight / capacity(metadata, id), Double::sum));
             }
         }
-        return carried;
+        return loads;
     }
 
     static double capacity(ClusterMetadata metadata, int broker) {

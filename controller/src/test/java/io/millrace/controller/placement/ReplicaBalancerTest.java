@@ -40,11 +40,11 @@ class ReplicaBalancerTest {
         return apply(
                 metadata,
                 Samples.createTopic(
-                        1, name, factor, Placement.place(metadata, brokers, ReplicaWeights.ALIKE, partitions, factor)));
+                        1, name, factor, Placement.place(metadata, brokers, ReplicaWeights.UNIFORM, partitions, factor)));
     }
 
     private static ReplicaBalancer.Plan plan(ClusterMetadata metadata) {
-        return plan(metadata, ReplicaWeights.ALIKE, ALL);
+        return plan(metadata, ReplicaWeights.UNIFORM, ALL);
     }
 
     private static ReplicaBalancer.Plan plan(ClusterMetadata metadata, ReplicaWeights weights, int movesMax) {
@@ -52,14 +52,14 @@ class ReplicaBalancerTest {
     }
 
     /** Starts and completes a reassignment. */
-    private static ClusterMetadata take(ClusterMetadata metadata, ReplicaMove move) {
-        ClusterMetadata begun = apply(metadata, new MetadataCommand.ReassignPartitions(1, List.of(move.toTarget())));
+    private static ClusterMetadata applyReassignment(ClusterMetadata metadata, PlannedReassignment move) {
+        ClusterMetadata started = apply(metadata, new MetadataCommand.ReassignPartitions(1, List.of(move.toTarget())));
         return apply(
-                begun,
+                started,
                 new MetadataCommand.CompleteReassignments(
                         1,
                         List.of(new MetadataCommand.PartitionReassigned(
-                                move.topic(), move.topicId(), move.partition(), begun.appliedIndex()))));
+                                move.topic(), move.topicId(), move.partition(), started.appliedIndex()))));
     }
 
     private static Map<Integer, Integer> replicas(NavigableMap<Integer, ReplicaBalancer.Share> shares) {
@@ -82,7 +82,7 @@ class ReplicaBalancerTest {
                 .extracting(ReplicaBalancer.Share::preferred)
                 .containsOnly(3);
         assertThat(plan.advised()).isTrue();
-        assertThat(ReplicaBalancer.plan(metadata, Set.of(1, 2, 3, 4), Set.of(), ReplicaWeights.ALIKE, 2)
+        assertThat(ReplicaBalancer.plan(metadata, Set.of(1, 2, 3, 4), Set.of(), ReplicaWeights.UNIFORM, 2)
                         .moves())
                 .isEqualTo(plan.moves().subList(0, 2));
     }
@@ -93,7 +93,7 @@ class ReplicaBalancerTest {
                 apply(apply(withTopic(cluster(1, 2, 3), "t", List.of(1, 2, 3), 12, 3), register(1, 4)), register(1, 5));
 
         ReplicaBalancer.Plan plan =
-                ReplicaBalancer.plan(metadata, Set.of(1, 2, 3, 4, 5), Set.of(1, 5), ReplicaWeights.ALIKE, ALL);
+                ReplicaBalancer.plan(metadata, Set.of(1, 2, 3, 4, 5), Set.of(1, 5), ReplicaWeights.UNIFORM, ALL);
 
         assertThat(replicas(plan.after())).containsEntry(5, 0).containsEntry(4, 9);
         assertThat(replicas(plan.after()).get(1)).isLessThan(12);
@@ -162,7 +162,7 @@ class ReplicaBalancerTest {
         metadata = apply(metadata, Samples.createTopic(1, "t", 2, partitions));
 
         assertThat(plan(metadata).moves())
-                .extracting(ReplicaMove::to)
+                .extracting(PlannedReassignment::to)
                 .as("the intermediate broker gives before it receives")
                 .containsExactly(List.of(3, 2), List.of(2, 1), List.of(3, 2), List.of(2, 1));
     }
@@ -172,7 +172,7 @@ class ReplicaBalancerTest {
         ReplicaBalancer.Plan plan = plan(withTopic(cluster(1, 2, 3), "t", List.of(1, 2, 3), 4, 1));
 
         assertThat(plan.moves()).isEmpty();
-        assertThat(plan.obstacle()).isEmpty();
+        assertThat(plan.blockedReason()).isEmpty();
         assertThat(plan.advised())
                 .as("2 of 4 on one broker is unavoidable")
                 .isFalse();
@@ -182,11 +182,11 @@ class ReplicaBalancerTest {
     void nothingIsReassignedDuringAFaultOrADrain() {
         ClusterMetadata metadata = apply(withTopic(cluster(1, 2, 3), "t", List.of(1, 2, 3), 12, 2), register(1, 4));
 
-        assertThat(ReplicaBalancer.plan(metadata, Set.of(1, 2, 4), Set.of(), ReplicaWeights.ALIKE, ALL)
-                        .obstacle())
+        assertThat(ReplicaBalancer.plan(metadata, Set.of(1, 2, 4), Set.of(), ReplicaWeights.UNIFORM, ALL)
+                        .blockedReason())
                 .contains("broker 3 cannot be reached");
         ClusterMetadata draining = apply(metadata, new MetadataCommand.SetBrokerState(1, 3, BrokerState.DRAINING));
-        assertThat(plan(draining).obstacle()).contains("broker 3 is still being drained");
+        assertThat(plan(draining).blockedReason()).contains("broker 3 is still being drained");
         assertThat(plan(draining).moves()).isEmpty();
     }
 
@@ -199,7 +199,7 @@ class ReplicaBalancerTest {
                 cluster.alive,
                 Set.of(),
                 ReplicaWeights.of(
-                        cluster.situation(id -> cluster.leaders.getOrDefault(id, 0) == busy ? 50_000_000 : 1_000_000)),
+                        cluster.balancerInput(id -> cluster.leaders.getOrDefault(id, 0) == busy ? 50_000_000 : 1_000_000)),
                 ALL);
 
         assertThat(plan.moves().get(0).from()).containsExactly(busy);
@@ -221,13 +221,13 @@ class ReplicaBalancerTest {
         ClusterMetadata metadata = cluster();
         int brokers = 3 + random.nextInt(5);
         int racks = random.nextInt(4);
-        boolean alike = random.nextBoolean();
+        boolean equalCapacity = random.nextBoolean();
         for (int id = 1; id <= brokers; id++) {
             metadata = withBroker(
                     metadata,
                     id,
                     racks == 0 ? Optional.empty() : Optional.of("rack-" + id % racks),
-                    alike ? 1 : 1 + random.nextInt(3));
+                    equalCapacity ? 1 : 1 + random.nextInt(3));
             if (id >= 2) {
                 List<Integer> some = new ArrayList<>(metadata.brokers().keySet());
                 Collections.shuffle(some, random);
@@ -257,9 +257,9 @@ class ReplicaBalancerTest {
         ReplicaBalancer.Plan plan = plan(metadata);
         assertThat(plan.advised()).isTrue();
         assertThat(plan.moves())
-                .extracting(ReplicaMove::toString)
+                .extracting(PlannedReassignment::toString)
                 .containsExactly("t-0 from 1,2 to 1,3: rack a has two of its replicas and rack b has none");
-        assertThat(plan(take(metadata, plan.moves().get(0))).moves()).isEmpty();
+        assertThat(plan(applyReassignment(metadata, plan.moves().get(0))).moves()).isEmpty();
     }
 
     @Example
@@ -283,7 +283,7 @@ class ReplicaBalancerTest {
         }
         metadata = apply(metadata, Samples.createTopic(1, "t", 3, Collections.nCopies(12, List.of(1, 3, 4))));
         metadata = withBroker(metadata, 5, Optional.empty(), 1);
-        assertThat(plan(metadata).moves()).extracting(ReplicaMove::reason).noneMatch(reason -> reason.contains("rack"));
+        assertThat(plan(metadata).moves()).extracting(PlannedReassignment::reason).noneMatch(reason -> reason.contains("rack"));
     }
 
     private static ClusterMetadata withBroker(ClusterMetadata metadata, int id, Optional<String> rack, int capacity) {
@@ -313,7 +313,7 @@ class ReplicaBalancerTest {
 
         for (int steps = 0; !now.moves().isEmpty(); steps++) {
             assertThat(steps).isLessThan(500);
-            ReplicaMove move = now.moves().get(0);
+            PlannedReassignment move = now.moves().get(0);
             assertThat(move.to()).doesNotHaveDuplicates().hasSameSizeAs(move.from());
             assertThat(racks(metadata, move.to())).isGreaterThanOrEqualTo(racks(metadata, move.from()));
             NavigableMap<Integer, ReplicaBalancer.Share> planned =
@@ -322,9 +322,9 @@ class ReplicaBalancerTest {
                 assertThat(mostPreferred(metadata, planned))
                         .isLessThanOrEqualTo(mostPreferred(metadata, now.before()) + 1e-9);
             }
-            Collection<Double> before = RandomWeights.carried(metadata, weights).values();
-            metadata = take(metadata, move);
-            Collection<Double> after = RandomWeights.carried(metadata, weights).values();
+            Collection<Double> before = RandomWeights.loads(metadata, weights).values();
+            metadata = applyReassignment(metadata, move);
+            Collection<Double> after = RandomWeights.loads(metadata, weights).values();
             if (racks(metadata, move.to()) == racks(metadata, move.from())) {
                 assertThat(Collections.max(after)).isLessThanOrEqualTo(Collections.max(before) + 1e-9);
                 assertThat(Collections.min(after)).isGreaterThanOrEqualTo(Collections.min(before) - 1e-9);
@@ -337,11 +337,11 @@ class ReplicaBalancerTest {
         }
         boolean anyRacks = metadata.brokers().values().stream()
                 .anyMatch(broker -> broker.rack().isPresent());
-        boolean alike = metadata.brokers().values().stream().allMatch(broker -> broker.capacity() == 1);
-        if (!anyRacks && alike) {
-            assertThatNoReplicaWouldBeBetterElsewhere(metadata, weights);
+        boolean equalCapacity = metadata.brokers().values().stream().allMatch(broker -> broker.capacity() == 1);
+        if (!anyRacks && equalCapacity) {
+            assertReplicasAreBalanced(metadata, weights);
         }
-        assertThatNobodyCouldLeadLess(metadata);
+        assertPreferredLeadersAreOptimal(metadata);
         ClusterMetadata last = metadata;
         int racks = racks(last, List.copyOf(last.brokers().keySet()));
         for (TopicMetadata topic : last.topics().values()) {
@@ -356,20 +356,20 @@ class ReplicaBalancerTest {
      * Asserts that no replica could move to a broker that would then be clearly less loaded than its current one. With
      * equal weights, counts differ by at most one.
      */
-    private static void assertThatNoReplicaWouldBeBetterElsewhere(ClusterMetadata metadata, ReplicaWeights weights) {
-        Map<Integer, Double> carried = RandomWeights.carried(metadata, weights);
+    private static void assertReplicasAreBalanced(ClusterMetadata metadata, ReplicaWeights weights) {
+        Map<Integer, Double> loads = RandomWeights.loads(metadata, weights);
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int number = 0; number < topic.partitionCount(); number++) {
                 List<Integer> replicas = topic.replicas(number);
-                double most = replicas.stream().mapToDouble(carried::get).max().orElseThrow();
-                double least = carried.keySet().stream()
+                double most = replicas.stream().mapToDouble(loads::get).max().orElseThrow();
+                double least = loads.keySet().stream()
                         .filter(id -> !replicas.contains(id))
-                        .mapToDouble(carried::get)
+                        .mapToDouble(loads::get)
                         .min()
                         .orElse(most);
                 assertThat(least + weights.of(new PartitionId(topic.id(), number)))
                         .as("%s-%d", topic.name(), number)
-                        .isGreaterThanOrEqualTo(most - weights.usual() / 2 - 1e-9);
+                        .isGreaterThanOrEqualTo(most - weights.mean() / 2 - 1e-9);
             }
         }
     }
@@ -386,30 +386,30 @@ class ReplicaBalancerTest {
      * Asserts that no broker could improve the balance by passing a preferred leadership to another, directly or
      * through a chain.
      */
-    private static void assertThatNobodyCouldLeadLess(ClusterMetadata metadata) {
+    private static void assertPreferredLeadersAreOptimal(ClusterMetadata metadata) {
         Map<Integer, Set<Integer>> mayGiveTo = new TreeMap<>();
-        Map<Integer, Integer> leads = new TreeMap<>();
+        Map<Integer, Integer> leaderCounts = new TreeMap<>();
         for (TopicMetadata topic : metadata.topics().values()) {
             for (List<Integer> replicas : topic.partitions()) {
                 mayGiveTo
                         .computeIfAbsent(replicas.get(0), unused -> new TreeSet<>())
                         .addAll(replicas);
-                leads.merge(replicas.get(0), 1, Integer::sum);
+                leaderCounts.merge(replicas.get(0), 1, Integer::sum);
             }
         }
-        leads.forEach((giver, count) -> {
-            Set<Integer> reached = new TreeSet<>(Set.of(giver));
+        leaderCounts.forEach((source, count) -> {
+            Set<Integer> reached = new TreeSet<>(Set.of(source));
             boolean more;
             do {
                 more = reached.addAll(reached.stream()
                         .flatMap(broker -> mayGiveTo.getOrDefault(broker, Set.of()).stream())
                         .toList());
             } while (more);
-            double now = count / metadata.broker(giver).orElseThrow().capacity();
-            for (int taker : reached) {
-                double then = (leads.getOrDefault(taker, 0) + 1)
-                        / metadata.broker(taker).orElseThrow().capacity();
-                assertThat(now).as("from broker %d to broker %d", giver, taker).isLessThanOrEqualTo(then + 1e-9);
+            double now = count / metadata.broker(source).orElseThrow().capacity();
+            for (int destination : reached) {
+                double then = (leaderCounts.getOrDefault(destination, 0) + 1)
+                        / metadata.broker(destination).orElseThrow().capacity();
+                assertThat(now).as("from broker %d to broker %d", source, destination).isLessThanOrEqualTo(then + 1e-9);
             }
         });
     }

@@ -34,16 +34,16 @@ final class HandOffExecutor extends AbstractExecutorService {
      *
      * @param blocks whether its tasks block on disk I/O. Such tasks run only on this executor's threads, which may also
      *     run the tasks of non-blocking executors.
-     * @param failures receives exceptions thrown by tasks, on whichever thread they ran. Tasks that the handler submits
+     * @param exceptionHandler receives exceptions thrown by tasks, on whichever thread they ran. Tasks that the handler submits
      *     go to other threads, because it may wait for them.
      */
-    HandOffExecutor(String name, int parallelism, boolean blocks, UncaughtExceptionHandler failures) {
-        this(name, parallelism, blocks, failures, () -> {});
+    HandOffExecutor(String name, int parallelism, boolean blocks, UncaughtExceptionHandler exceptionHandler) {
+        this(name, parallelism, blocks, exceptionHandler, () -> {});
     }
 
     /** @param beforeThread called before each thread is created */
     HandOffExecutor(
-            String name, int parallelism, boolean blocks, UncaughtExceptionHandler failures, Runnable beforeThread) {
+            String name, int parallelism, boolean blocks, UncaughtExceptionHandler exceptionHandler, Runnable beforeThread) {
         AtomicInteger number = new AtomicInteger();
         this.blocks = blocks;
         
@@ -54,16 +54,16 @@ final class HandOffExecutor extends AbstractExecutorService {
                     return new Worker(
                             owner,
                             name + "-" + number.incrementAndGet(),
-                            new Turn(other -> other == this || (blocks && !other.blocks)));
+                            new LocalTaskSlots(other -> other == this || (blocks && !other.blocks)));
                 },
-                (thread, failure) -> withoutTurn(() -> failures.uncaughtException(thread, failure)),
+                (thread, failure) -> runWithoutLocalSlots(() -> exceptionHandler.uncaughtException(thread, failure)),
                 true);
     }
 
     /** Runs a task so that the tasks it submits go to the pool, not to this thread's local slots. */
-    private static void withoutTurn(Runnable task) {
-        if (Thread.currentThread() instanceof Worker here) {
-            here.turn.whileBlocked(() -> {
+    private static void runWithoutLocalSlots(Runnable task) {
+        if (Thread.currentThread() instanceof Worker current) {
+            current.localSlots.whileBlocked(() -> {
                 task.run();
                 return true;
             });
@@ -74,9 +74,9 @@ final class HandOffExecutor extends AbstractExecutorService {
 
     @Override
     public void execute(Runnable task) {
-        if (!(Thread.currentThread() instanceof Worker here)
-                || !here.turn.take(task, this)) {
-            giveToOthers(task);
+        if (!(Thread.currentThread() instanceof Worker current)
+                || !current.localSlots.offer(task, this)) {
+            submitToPool(task);
         }
     }
 
@@ -88,7 +88,7 @@ final class HandOffExecutor extends AbstractExecutorService {
      * Submits a task to the pool. If no new thread can be started, the task stays queued and an existing thread runs
      * it.
      */
-    void giveToOthers(Runnable task) {
+    void submitToPool(Runnable task) {
         try {
             pool.execute(() -> ((Worker) Thread.currentThread()).run(task));
         } catch (OutOfMemoryError e) {
@@ -97,11 +97,11 @@ final class HandOffExecutor extends AbstractExecutorService {
     }
 
     private static final class Worker extends ForkJoinWorkerThread implements BlockContext {
-        private final Turn turn;
+        private final LocalTaskSlots localSlots;
 
-        Worker(ForkJoinPool pool, String name, Turn turn) {
+        Worker(ForkJoinPool pool, String name, LocalTaskSlots localSlots) {
             super(pool);
-            this.turn = turn;
+            this.localSlots = localSlots;
             setName(name);
             setDaemon(true);
         }
@@ -112,13 +112,13 @@ final class HandOffExecutor extends AbstractExecutorService {
             try {
                 first.run();
             } finally {
-                turn.goOn();
+                localSlots.runPending();
             }
         }
 
         @Override
         public <T> T blockOn(Function0<T> block, CanAwait permission) {
-            return turn.whileBlocked(() -> {
+            return localSlots.whileBlocked(() -> {
                 Blocker<T> blocker = new Blocker<>(block);
                 try {
                     ForkJoinPool.managedBlock(blocker);

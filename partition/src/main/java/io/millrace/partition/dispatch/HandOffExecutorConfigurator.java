@@ -18,15 +18,15 @@ public final class HandOffExecutorConfigurator extends ExecutorServiceConfigurat
     public HandOffExecutorConfigurator(Config dispatcher, DispatcherPrerequisites prerequisites) {
         super(dispatcher, prerequisites);
         Config size = dispatcher.getConfig("fork-join-executor");
-        int wished = (int) Math.ceil(Runtime.getRuntime().availableProcessors() * size.getDouble("parallelism-factor"));
-        this.parallelism = Math.max(size.getInt("parallelism-min"), Math.min(size.getInt("parallelism-max"), wished));
+        int scaledParallelism = (int) Math.ceil(Runtime.getRuntime().availableProcessors() * size.getDouble("parallelism-factor"));
+        this.parallelism = Math.max(size.getInt("parallelism-min"), Math.min(size.getInt("parallelism-max"), scaledParallelism));
         this.blocks = dispatcher.hasPath("blocks") && dispatcher.getBoolean("blocks");
     }
 
     @Override
     public ExecutorServiceFactory createExecutorServiceFactory(String id, ThreadFactory threads) {
         // Akka's handler shuts the broker down after a fatal error.
-        Thread.UncaughtExceptionHandler failures = ((MonitorableThreadFactory) threads).exceptionHandler();
-        return () -> new HandOffExecutor(id, parallelism, blocks, failures);
+        Thread.UncaughtExceptionHandler exceptionHandler = ((MonitorableThreadFactory) threads).exceptionHandler();
+        return () -> new HandOffExecutor(id, parallelism, blocks, exceptionHandler);
     }
 }

@@ -19,7 +19,7 @@
  *    routing     replica ids, and delivery by id
  * </pre>
  *
- * <p>Start reading at {@code core.RaftCore}, then {@code runtime.RaftActor}.
+ * <p>Start reading at {@code io.millrace.partition.raft.core.RaftCore}, then {@code io.millrace.partition.raft.runtime.RaftActor}.
  */
 @NullMarked
 package io.millrace.partition.raft;

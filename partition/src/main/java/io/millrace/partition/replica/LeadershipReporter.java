@@ -1,5 +1,9 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.metrics.LedPartitions;
 import akka.actor.typed.ActorRef;
 import java.util.Optional;
 
@@ -27,11 +31,11 @@ final class LeadershipReporter {
     }
 
     void publishLoad() {
-        ledPartitions.leads(state.id(), load);
+        ledPartitions.add(state.id(), load);
     }
 
     void withdrawLoad() {
-        ledPartitions.leadsNoMore(state.id());
+        ledPartitions.remove(state.id());
     }
 
     /** Reports the current term and leader. The report carries this replica's address only while it is serving. */

@@ -1,5 +1,28 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.recovery.ProducerStateManager;
+import io.millrace.partition.replica.recovery.ProducerSnapshotStore;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.produce.WriteAdmission;
+import io.millrace.partition.replica.fetch.ReadHandler;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.runtime.RaftGroup;
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.RaftActor;
+import io.millrace.partition.raft.runtime.JournalOutOfSpace;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -11,18 +34,18 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.japi.function.Function;
-import io.millrace.partition.log.LogClosedException;
-import io.millrace.partition.log.OffsetReader;
-import io.millrace.partition.log.Retention;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.Membership;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.raft.RaftStatus;
-import io.millrace.partition.replica.PartitionCommand.AbandonFetch;
-import io.millrace.partition.replica.PartitionCommand.Fetch;
-import io.millrace.partition.replica.PartitionCommand.GetOffsets;
-import io.millrace.partition.replica.PartitionCommand.GetStatus;
-import io.millrace.partition.replica.PartitionCommand.Produce;
+import io.millrace.partition.raft.log.LogClosedException;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
+import io.millrace.partition.replica.api.PartitionCommand.Fetch;
+import io.millrace.partition.replica.api.PartitionCommand.GetOffsets;
+import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
+import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
@@ -51,19 +74,19 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     private final TimerScheduler<ReplicaMessage> timers;
     private final Supplier<ReplicaSpec> latestSpec;
-    private final ReplicaSupervisor.Life supervision;
+    private final ReplicaSupervisor.InstanceContext supervision;
     private final Disk disk;
     private final ActorRef<RaftCommand> raft;
 
     private final RaftEventQueue eventQueue = new RaftEventQueue();
     private final ReplicaState state;
-    private final HistoryKeeper producerState;
-    private final Writes writes;
-    private final Reads reads;
+    private final ProducerStateManager producerState;
+    private final WriteHandler writes;
+    private final ReadHandler reads;
     private final RetentionEnforcer retention;
     private final ReassignmentTracker reassignment;
     private final LeadershipReporter leadership;
-    private final HandOver leadershipTransfer;
+    private final LeadershipTransfer leadershipTransfer;
     private final StatusReporter status;
     private final RaftEventHandler eventHandler;
 
@@ -98,7 +121,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             TimerScheduler<ReplicaMessage> timers,
             Supplier<ReplicaSpec> latestSpec,
             Supplier<PartitionSettings> latestSettings,
-            ReplicaSupervisor.Life supervision,
+            ReplicaSupervisor.InstanceContext supervision,
             ReplicaContext context,
             ActorRef<LeaderObserved> observer) {
         super(actor);
@@ -114,24 +137,24 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         Executor logDispatcher =
                 actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
         long snapshotIntervalBytes = Math.max(1, context.log().segmentBytes() / PRODUCER_SNAPSHOTS_PER_SEGMENT);
-        this.producerState = new HistoryKeeper(
+        this.producerState = new ProducerStateManager(
                 actor, spec.id(), spec.dedup(), disk, logDispatcher, snapshotIntervalBytes, new ProducerStateOwner());
-        Admission admission = new Admission(
+        WriteAdmission admission = new WriteAdmission(
                 spec.dedup().isPresent(),
                 () -> latestSettings.get().producerExpiryMillis(),
-                producerState::complete,
+                producerState::loadedState,
                 context.wallClockMillis());
 
-        this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.led());
-        this.writes = new Writes(state, settings, timers, raft, admission, disk, context.metrics(), leadership.load());
-        this.reads = new Reads(actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
+        this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
+        this.writes = new WriteHandler(state, settings, timers, raft, admission, disk, context.metrics(), leadership.load());
+        this.reads = new ReadHandler(actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
         this.reassignment = new ReassignmentTracker(state);
-        this.leadershipTransfer = new HandOver(actor, spec.id().partition(), raft, context.peers()::isReachable);
+        this.leadershipTransfer = new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isReachable);
         this.status = new StatusReporter(
                 state,
                 writes,
-                new StatusRequests(raft, actor.messageAdapter(RaftStatus.class, RaftStatusReceived::new)));
+                new PendingStatusRequests(raft, actor.messageAdapter(RaftStatus.class, RaftStatusReceived::new)));
         this.eventHandler = new RaftEventHandler(
                 actor,
                 state,
@@ -146,15 +169,15 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     private static ActorRef<RaftCommand> spawnRaftMember(
             ActorContext<ReplicaMessage> actor, ReplicaSpec spec, ReplicaContext context) {
         Membership initial = Membership.ofVoters(
-                spec.founders().stream().map(NodeId::new).collect(Collectors.toCollection(TreeSet::new)));
+                spec.bootstrapBrokers().stream().map(NodeId::new).collect(Collectors.toCollection(TreeSet::new)));
         RaftGroup group = new RaftGroup(
                 spec.id(),
                 initial,
-                spec.isFounder(),
-                spec.others(),
+                spec.isBootstrapMember(),
+                spec.otherReplicas(),
                 OffsetReader.recordBatches(),
                 () -> new PartitionStateMachine(spec.dedup()),
-                HistorySnapshots::deleteAll);
+                ProducerSnapshotStore::deleteAll);
         ActorRef<RaftCommand> member = actor.spawn(
                 RaftActor.create(
                         group,
@@ -173,27 +196,27 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(Produce.class, handle(writes::write))
                 .onMessage(PartitionCommand.ProduceInTerm.class, handle(writes::write))
                 .onMessage(PartitionCommand.Coordinate.class, handle(this::onCoordinate))
-                .onMessage(PartitionCommand.TrimBefore.class, handle(retention::truncateBefore))
+                .onMessage(PartitionCommand.DeleteRecordsBefore.class, handle(retention::truncateBefore))
                 .onMessage(Fetch.class, handle(reads::read))
-                .onMessage(AbandonFetch.class, handle(reads::abandon))
+                .onMessage(CancelFetch.class, handle(reads::cancel))
                 .onMessage(GetOffsets.class, handle(reads::read))
-                .onMessage(Reads.Internal.class, handle(reads::on))
+                .onMessage(ReadHandler.Internal.class, handle(reads::on))
                 .onMessage(PartitionCommand.TransferLeadership.class, handle(this::onTransferLeadership))
-                .onMessage(HandOver.Internal.class, handle(leadershipTransfer::on))
+                .onMessage(LeadershipTransfer.Internal.class, handle(leadershipTransfer::on))
                 .onMessage(GetStatus.class, handle(status::onRequest))
                 .onMessage(RaftStatusReceived.class, handle(received -> status.onRaftStatus(received.status())))
                 .onMessage(RaftEventHandler.OffsetLookedUp.class, handle(this::onOffsetLookedUp))
-                .onMessage(HistoryKeeper.Event.class, handle(this::onProducerStateEvent))
+                .onMessage(ProducerStateManager.Event.class, handle(this::onProducerStateEvent))
                 .onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
-                .onMessage(Writes.EarlyRoundOver.class, handle(timeout -> writes.onEarlyRoundOver()))
-                .onMessageEquals(Writes.LingerOver.INSTANCE, this::onLingerOver)
+                .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
+                .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerOver)
                 .onMessage(PartitionControl.ApplyRetention.class, handle(retention::applyRetention))
                 .onMessageEquals(PartitionControl.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(PartitionControl.Reassign.class, handle(this::onReassign))
                 // A message from the leader may have started this replica before the broker knew the current settings.
                 .onMessageEquals(ReplicaMessage.Open.INSTANCE, this::onReconfigure)
                 .onMessageEquals(ReplicaMessage.Delete.INSTANCE, this::onDelete)
-                .onMessageEquals(ReplicaMessage.End.INSTANCE, Behaviors::stopped)
+                .onMessageEquals(ReplicaMessage.Stop.INSTANCE, Behaviors::stopped)
                 .onSignal(ChildFailed.class, this::onRaftFailed)
                 .onSignal(Terminated.class, terminated -> onRaftStopped("stopped"))
                 .build();
@@ -229,19 +252,19 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private void onTransferLeadership(PartitionCommand.TransferLeadership request) {
-        leadershipTransfer.begin(request, state.isLeader(), state.leader());
+        leadershipTransfer.start(request, state.isLeader(), state.leader());
     }
 
     private Behavior<ReplicaMessage> onLingerOver() {
         writes.propose();
-        writes.tellQueued();
+        writes.reportQueuedBytes();
         return this;
     }
 
     // ----------------------------------------------------------------------------------------------------- Raft events
 
     private void onRaftEvent(RaftEvent event) {
-        if (!event.isOfMember()) {
+        if (!event.isLifecycleEvent()) {
             eventQueue.add(event);
         } else if (!state.isStopped()) {
             onMemberEvent(event);
@@ -251,11 +274,11 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     /** Handles an event about the health of the Raft member. These bypass the queue, which may be paused for good. */
     private void onMemberEvent(RaftEvent event) {
-        if (event instanceof RaftEvent.Damaged damaged) {
+        if (event instanceof RaftEvent.CorruptionDetected damaged) {
             if (status.recordDamage(damaged.problem())) { // Every reader finds the same damage; log it once.
                 getContext().getLog().error("{} continues with a damaged log: {}", state.id(), damaged.problem());
             }
-        } else if (event instanceof RaftEvent.SetAside) {
+        } else if (event instanceof RaftEvent.Quarantined) {
             restarting = true;
             stop("the replica is restarting after setting its damaged log aside");
         } else if (event instanceof RaftEvent.Failed failed) {
@@ -268,7 +291,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         while (!state.isStopped() && eventQueue.hasNext()) {
             runOrFail(() -> eventHandler.apply(eventQueue.next()));
         }
-        writes.tellQueued();
+        writes.reportQueuedBytes();
     }
 
     private void onOffsetLookedUp(RaftEventHandler.OffsetLookedUp result) {
@@ -276,14 +299,14 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             return;
         }
         Throwable failure = result.failure();
-        Optional<String> damage = LogDamage.in(failure);
-        damage.ifPresent(state::damaged);
-        if (damage.isPresent() || LogClosedException.isIn(failure)) {
+        Optional<String> damage = LogCorruption.find(failure);
+        damage.ifPresent(state::onCorruption);
+        if (damage.isPresent() || LogClosedException.isCauseOf(failure)) {
             eventQueue.discardLogEvents();
         } else if (failure != null) {
             fail("cannot read the log: " + failure.getMessage());
         } else {
-            state.offsets().base(result.index(), result.nextOffset());
+            state.offsets().resolve(result.index(), result.nextOffset());
             eventQueue.resume();
             applyQueuedEvents();
         }
@@ -291,30 +314,30 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     // -------------------------------------------------------------------------------------------------- producer state
 
-    private void onProducerStateEvent(HistoryKeeper.Event event) {
+    private void onProducerStateEvent(ProducerStateManager.Event event) {
         if (!state.isStopped()) {
             runOrFail(() -> producerState.on(event));
         }
     }
 
-    private final class ProducerStateOwner implements HistoryKeeper.Owner {
+    private final class ProducerStateOwner implements ProducerStateManager.Listener {
         @Override
-        public void advanced() {
+        public void onProgress() {
             eventHandler.onProducerStateAdvanced();
         }
 
         @Override
-        public void foundTrim(Entry entry) {
+        public void onPrefixTruncationFound(Entry entry) {
             retention.onAppended(entry);
         }
 
         @Override
-        public void damaged(String damage) {
-            state.damaged(damage);
+        public void onCorruption(String damage) {
+            state.onCorruption(damage);
         }
 
         @Override
-        public void failed(String reason) {
+        public void onFailure(String reason) {
             fail(reason);
         }
     }
@@ -337,7 +360,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             return this;
         }
         if (!latest.flush().equals(previous.flush())) {
-            raft.tell(new RaftCommand.SetFlush(latest.flush()));
+            raft.tell(new RaftCommand.SetFlushPolicy(latest.flush()));
         }
         retention.updateSubscription();
         return this;
@@ -357,7 +380,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private Behavior<ReplicaMessage> onRaftFailed(ChildFailed failed) {
-        JournalOutOfSpace.publishIfIn(failed.getCause(), getContext().getSystem());
+        JournalOutOfSpace.publishIfOutOfSpace(failed.getCause(), getContext().getSystem());
         return onRaftStopped(String.valueOf(failed.getCause()));
     }
 
@@ -386,7 +409,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private void requestRestart() {
-        supervision.supervisor().tell(new ReplicaSupervisor.BeginAnew(getContext().getSelf()));
+        supervision.supervisor().tell(new ReplicaSupervisor.RestartRequest(getContext().getSelf()));
     }
 
     private void runOrFail(Runnable action) {
@@ -425,8 +448,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         state.stop(reason);
         eventQueue.clear();
         leadership.withdrawLoad();
-        writes.ended(reason);
-        reads.servesNoMore();
+        writes.onStopped(reason);
+        reads.rejectAll();
         status.onStopped();
         if (!deleting) { // The broker no longer tracks the leaders of a deleted topic.
             leadership.reportLeader();

@@ -1,12 +1,18 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.recovery.ProducerStateManager;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.fetch.ReadHandler;
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
-import io.millrace.partition.log.OffsetReader;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.EntryType;
-import io.millrace.partition.raft.Snapshot;
-import io.millrace.partition.state.PartitionOffsets;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.replica.offsets.PartitionOffsets;
 import java.util.List;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
@@ -26,9 +32,9 @@ final class RaftEventHandler {
 
     /** The parts of the replica that follow the log and the role. */
     record Listeners(
-            HistoryKeeper producerState,
-            Writes writes,
-            Reads reads,
+            ProducerStateManager producerState,
+            WriteHandler writes,
+            ReadHandler reads,
             RetentionEnforcer retention,
             ReassignmentTracker reassignment,
             LeadershipReporter leadership) {}
@@ -39,9 +45,9 @@ final class RaftEventHandler {
     private final RaftEventQueue queue;
     private final OffsetReader offsetReader = OffsetReader.recordBatches();
 
-    private final HistoryKeeper producerState;
-    private final Writes writes;
-    private final Reads reads;
+    private final ProducerStateManager producerState;
+    private final WriteHandler writes;
+    private final ReadHandler reads;
     private final RetentionEnforcer retention;
     private final ReassignmentTracker reassignment;
     private final LeadershipReporter leadership;
@@ -71,7 +77,7 @@ final class RaftEventHandler {
         } else if (event instanceof RaftEvent.Appended appended) {
             onAppended(appended.entries());
         } else if (event instanceof RaftEvent.ProposalAppended accepted) {
-            writes.appended(accepted);
+            writes.onAppended(accepted);
         } else if (event instanceof RaftEvent.ProposalRefused refused) {
             onProposalRefused(refused);
         } else if (event instanceof RaftEvent.RoleChanged change) {
@@ -82,15 +88,15 @@ final class RaftEventHandler {
             onStarted(started);
         } else if (event instanceof RaftEvent.SnapshotInstalled installed) {
             onSnapshotInstalled(installed.snapshot());
-        } else if (event instanceof RaftEvent.ReadIndexAnswered read) {
-            reads.indexAnswered(read.readId(), read.outcome());
-        } else if (event instanceof RaftEvent.MembershipSettled committed) {
+        } else if (event instanceof RaftEvent.ReadIndexResult read) {
+            reads.onReadIndex(read.readId(), read.outcome());
+        } else if (event instanceof RaftEvent.MembershipCommitted committed) {
             reassignment.onMembershipCommitted(committed.membership());
         } else if (event instanceof RaftEvent.CaughtUp) {
             writes.propose();
         } else if (event instanceof RaftEvent.MembersInSync members) {
-            writes.membersInSync(members.voters());
-            leadership.load().membersBehind(members.behind());
+            writes.onMembersInSync(members.voters());
+            leadership.load().setLaggingMembers(members.behind());
         }
     }
 
@@ -104,13 +110,13 @@ final class RaftEventHandler {
 
     private void onStarted(RaftEvent.Started started) {
         state.setLog(started.log());
-        leadership.load().of(started.log());
+        leadership.load().setLog(started.log());
         state.setOffsets(new PartitionOffsets(
                 started.lastIndex(), started.nextOffset(), started.log().startOffset()));
-        producerState.started(started);
+        producerState.onStarted(started);
         ReplicaSpec spec = state.spec();
         boolean isNew = started.lastIndex() == 0;
-        if (isNew && spec.isFounder() && spec.founders().get(0) == spec.id().brokerId()) {
+        if (isNew && spec.isBootstrapMember() && spec.bootstrapBrokers().get(0) == spec.id().brokerId()) {
             // The preferred leader of a new partition does not wait for an election timeout.
             raft.tell(RaftCommand.Campaign.INSTANCE);
         }
@@ -120,12 +126,12 @@ final class RaftEventHandler {
         PartitionOffsets offsets = state.offsets();
         for (Entry entry : entries) {
             long before = offsets.logEndOffset();
-            offsets.appended(
+            offsets.onAppended(
                     entry.index(),
                     entry.type() == EntryType.DATA ? offsetReader.nextOffset(entry.payload(), before) : before);
             retention.onAppended(entry);
         }
-        producerState.appended(entries);
+        producerState.onAppended(entries);
         if (!entries.isEmpty() && entries.get(entries.size() - 1).term() != state.term()) {
             // Another leader wrote these entries, and the role change is about to arrive. Until then, this replica must
             // not base a response on entries that are not committed.
@@ -135,8 +141,8 @@ final class RaftEventHandler {
 
     private void onTruncated(long fromIndex) {
         retention.onSuffixTruncated(fromIndex);
-        producerState.truncated(fromIndex);
-        if (!state.offsets().truncated(fromIndex)) {
+        producerState.onTruncated(fromIndex);
+        if (!state.offsets().onTruncated(fromIndex)) {
             lookUpOffsetAfter(fromIndex - 1);
         }
     }
@@ -144,25 +150,25 @@ final class RaftEventHandler {
     private void onSnapshotInstalled(Snapshot snapshot) {
         long index = snapshot.position().index();
         state.setOffsets(new PartitionOffsets(index, snapshot.nextOffset(), snapshot.nextOffset()));
-        state.offsets().committed(index);
-        producerState.installed(snapshot);
+        state.offsets().onCommitted(index);
+        producerState.onSnapshotInstalled(snapshot);
         retention.onLogReplaced();
-        reads.committed();
+        reads.onCommitted();
     }
 
     private void onCommitted(RaftEvent.Committed committed) {
-        OptionalLong highWatermark = state.offsets().committed(committed.index());
+        OptionalLong highWatermark = state.offsets().onCommitted(committed.index());
         if (highWatermark.isEmpty()) {
             queue.putBack(committed);
             lookUpOffsetAfter(committed.index());
             return;
         }
-        producerState.committed(committed.index());
-        writes.committed(committed.index());
+        producerState.onCommitted(committed.index());
+        writes.onCommitted(committed.index());
         retention.truncateIfCommitted();
         serveIfReady();
         writes.propose();
-        reads.committed();
+        reads.onCommitted();
         reassignment.reportIfComplete();
     }
 
@@ -181,8 +187,8 @@ final class RaftEventHandler {
         reassignment.onRoleChanged();
         leadership.withdrawLoad();
         producerState.abandonProposed();
-        writes.roleChanged();
-        reads.servesNoMore();
+        writes.onRoleChanged();
+        reads.rejectAll();
         leadership.reportLeader();
     }
 
@@ -192,13 +198,13 @@ final class RaftEventHandler {
             // be acknowledged as a duplicate of the refused records.
             state.stopServing();
         }
-        writes.refused(refused);
+        writes.onRejected(refused);
     }
 
     private void serveIfReady() {
-        if (!state.isServing() && state.isEstablishedLeader() && producerState.isComplete()) {
+        if (!state.isServing() && state.isEstablishedLeader() && producerState.isLoaded()) {
             state.startServing();
-            writes.serves(state.offsets().logEndOffset());
+            writes.onLeaderReady(state.offsets().logEndOffset());
             leadership.publishLoad();
             leadership.reportLeader();
         }

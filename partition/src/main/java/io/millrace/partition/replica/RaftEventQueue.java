@@ -1,5 +1,6 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.raft.runtime.RaftEvent;
 import java.util.ArrayDeque;
 
 /**
@@ -17,12 +18,12 @@ final class RaftEventQueue {
     /** Adds an event. An installed snapshot makes the pending events and the lookup of the old log obsolete. */
     void add(RaftEvent event) {
         if (event instanceof RaftEvent.SnapshotInstalled) {
-            events.removeIf(RaftEvent::isOfLog);
+            events.removeIf(RaftEvent::isLogEvent);
             paused = false;
             discardingLogEvents = false;
             logGeneration++;
         }
-        if (!discardingLogEvents || !event.isOfLog()) {
+        if (!discardingLogEvents || !event.isLogEvent()) {
             events.add(event);
         }
     }
@@ -63,7 +64,7 @@ final class RaftEventQueue {
      */
     void discardLogEvents() {
         discardingLogEvents = true;
-        events.removeIf(RaftEvent::isOfLog);
+        events.removeIf(RaftEvent::isLogEvent);
     }
 
     void clear() {

@@ -1,7 +1,8 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.log.Retention;
-import io.millrace.partition.state.DedupBounds;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.producer.DedupBounds;
 import io.millrace.protocol.FlushPolicy;
 import java.util.List;
 import java.util.Optional;
@@ -20,14 +21,14 @@ import java.util.Optional;
  */
 public record ReplicaSpec(
         ReplicaId id,
-        List<Integer> founders,
-        boolean isFounder,
-        int others,
+        List<Integer> bootstrapBrokers,
+        boolean isBootstrapMember,
+        int otherReplicas,
         FlushPolicy flush,
         Retention retention,
         int minInSync,
         Optional<DedupBounds> dedup) {
     public ReplicaSpec {
-        founders = List.copyOf(founders);
+        bootstrapBrokers = List.copyOf(bootstrapBrokers);
     }
 }

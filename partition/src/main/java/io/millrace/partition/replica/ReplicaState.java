@@ -1,8 +1,14 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.fetch.ReadHandler;
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.raft.Role;
-import io.millrace.partition.state.PartitionOffsets;
+import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.replica.offsets.PartitionOffsets;
 import java.util.OptionalInt;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The role and the term follow the Raft member's events, so they can lag behind the member. A leader is
  * <em>serving</em> once it may take requests. Only the replica's actor uses this object.
  */
-final class ReplicaState implements Reads.Replica, Writes.Replica {
+final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica {
     private final ActorRef<RaftCommand> raft;
     private final BooleanSupplier isLookingUpOffset;
     private ReplicaSpec spec;
@@ -99,12 +105,12 @@ final class ReplicaState implements Reads.Replica, Writes.Replica {
     }
 
     @Override
-    public void damaged(String damage) {
-        raft.tell(new RaftCommand.Damaged(damage));
+    public void onCorruption(String damage) {
+        raft.tell(new RaftCommand.ReportCorruption(damage));
     }
 
     @Override
-    public void askReadIndex(long readId) {
+    public void requestReadIndex(long readId) {
         raft.tell(new RaftCommand.ReadIndex(readId));
     }
 

@@ -1,12 +1,20 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.recovery.ProducerStateManager;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
-import io.millrace.partition.log.Retention;
-import io.millrace.partition.log.SegmentSummary;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.EntryType;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
 
 /**
  * The part of a replica that deletes old records by truncating the log prefix.
@@ -18,15 +26,15 @@ final class RetentionEnforcer {
     private final ActorContext<ReplicaMessage> actor;
     private final ReplicaState state;
     private final ActorRef<RaftCommand> raft;
-    private final HistoryKeeper producerState;
+    private final ProducerStateManager producerState;
     private final Disk disk;
-    private final Trims pending = new Trims();
+    private final PendingPrefixTruncations pending = new PendingPrefixTruncations();
 
     RetentionEnforcer(
             ActorContext<ReplicaMessage> actor,
             ReplicaState state,
             ActorRef<RaftCommand> raft,
-            HistoryKeeper producerState,
+            ProducerStateManager producerState,
             Disk disk) {
         this.actor = actor;
         this.state = state;
@@ -52,21 +60,21 @@ final class RetentionEnforcer {
         if (state.isServing() || mustTruncateLocally()) {
             state.spec()
                     .retention()
-                    .due(state.log().segments(), state.offsets().commitIndex(), check.nowMillis())
+                    .lastDeletableIndex(state.log().segments(), state.offsets().commitIndex(), check.nowMillis())
                     .ifPresent(index -> truncateExpired(index, check.nowMillis()));
         }
     }
 
-    void truncateBefore(PartitionCommand.TrimBefore request) {
+    void truncateBefore(PartitionCommand.DeleteRecordsBefore request) {
         if (state.isServing() && state.term() == request.term()) {
-            Retention.dueBefore(state.log().segments(), state.offsets().commitIndex(), request.offset())
+            Retention.lastDeletableIndexBefore(state.log().segments(), state.offsets().commitIndex(), request.offset())
                     .ifPresent(index -> propose(index, request.nowMillis()));
         }
     }
 
     /** A follower with a full disk accepts no entries, so the leader's decisions cannot reach it. */
     private boolean mustTruncateLocally() {
-        return state.isOpen() && producerState.hasAllCommitted() && !disk.space().followersTakeRecords();
+        return state.isOpen() && producerState.hasAllCommitted() && !disk.space().followersAcceptRecords();
     }
 
     private void truncateExpired(long index, long nowMillis) {
@@ -74,7 +82,7 @@ final class RetentionEnforcer {
         if (state.isServing()) {
             propose(index, nowMillis);
         } else {
-            raft.tell(new RaftCommand.Trim(index));
+            raft.tell(new RaftCommand.TruncatePrefix(index));
         }
     }
 
@@ -92,18 +100,18 @@ final class RetentionEnforcer {
     private void propose(long index, long nowMillis) {
         if (pending.isEmpty()) {
             raft.tell(new RaftCommand.Propose(
-                    state.term(), Writes.NO_PROPOSAL, EntryType.TRIM, new TrimDecision(index, nowMillis).encode()));
+                    state.term(), WriteHandler.NO_PROPOSAL, EntryType.TRIM, new PrefixTruncation(index, nowMillis).encode()));
         }
     }
 
     // ----------------------------------------------------------------------------------------------- following the log
 
     void onAppended(Entry entry) {
-        pending.appended(entry);
+        pending.onAppended(entry);
     }
 
     void onSuffixTruncated(long fromIndex) {
-        pending.truncated(fromIndex);
+        pending.onTruncated(fromIndex);
     }
 
     void onLogReplaced() {
@@ -112,8 +120,8 @@ final class RetentionEnforcer {
 
     /** Carries out the committed decisions, unless the producer state is still being loaded from those entries. */
     void truncateIfCommitted() {
-        if (producerState.isComplete()) {
-            pending.committed(state.offsets().commitIndex()).ifPresent(index -> raft.tell(new RaftCommand.Trim(index)));
+        if (producerState.isLoaded()) {
+            pending.onCommitted(state.offsets().commitIndex()).ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
         }
     }
 }

@@ -1,20 +1,22 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.raft.RaftStatus;
-import io.millrace.partition.replica.PartitionCommand.GetStatus;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** The part of a replica that responds to status requests. It asks the Raft member only while the replica runs. */
 final class StatusReporter {
     private final ReplicaState state;
-    private final Writes writes;
-    private final StatusRequests pending;
+    private final WriteHandler writes;
+    private final PendingStatusRequests pending;
 
     /** The first damage that was found in the log, or null. */
     private @Nullable String damage;
 
-    StatusReporter(ReplicaState state, Writes writes, StatusRequests pending) {
+    StatusReporter(ReplicaState state, WriteHandler writes, PendingStatusRequests pending) {
         this.state = state;
         this.writes = writes;
         this.pending = pending;
@@ -30,18 +32,18 @@ final class StatusReporter {
     }
 
     void onRequest(GetStatus request) {
-        inactiveStatus().ifPresentOrElse(status -> StatusRequests.answer(request, status), () -> pending.add(request));
+        inactiveStatus().ifPresentOrElse(status -> PendingStatusRequests.respond(request, status), () -> pending.add(request));
     }
 
     void onRaftStatus(RaftStatus raft) {
-        pending.answer(inactiveStatus()
+        pending.respond(inactiveStatus()
                 .orElseGet(() -> PartitionStatus.running(
                         state.id(), raft, state.offsets(), state.log(), damage, writes.counters())));
     }
 
     /** Completes the requests that wait for the Raft member, which may never respond now. */
     void onStopped() {
-        inactiveStatus().ifPresent(pending::answer);
+        inactiveStatus().ifPresent(pending::respond);
     }
 
     /** Returns the status of a replica that has stopped or does not know its offsets; otherwise empty. */

@@ -22,9 +22,9 @@ import scala.jdk.javaapi.FutureConverters;
 @Timeout(60)
 class HandOffExecutorTest {
     private final BlockingQueue<Throwable> failures = new LinkedBlockingQueue<>();
-    private final HandOffExecutor executor = new HandOffExecutor("test", 2, false, this::note);
+    private final HandOffExecutor executor = new HandOffExecutor("test", 2, false, this::recordFailure);
 
-    private void note(Thread thread, Throwable failure) {
+    private void recordFailure(Thread thread, Throwable failure) {
         failures.add(failure);
     }
 
@@ -63,9 +63,9 @@ class HandOffExecutorTest {
         CountDownLatch logged = new CountDownLatch(1);
         CompletableFuture<HandOffExecutor> own = new CompletableFuture<>();
         HandOffExecutor failing = new HandOffExecutor("failing", 2, false, (thread, failure) -> {
-            CompletableFuture<Boolean> told = new CompletableFuture<>();
-            own.join().execute(() -> told.complete(true));
-            told.join();
+            CompletableFuture<Boolean> notified = new CompletableFuture<>();
+            own.join().execute(() -> notified.complete(true));
+            notified.join();
             logged.countDown();
         });
         own.complete(failing);
@@ -88,26 +88,26 @@ class HandOffExecutorTest {
     @Test
     void noTaskIsLostWhenThreadsCannotBeStarted() throws InterruptedException {
         AtomicBoolean isOutOfThreads = new AtomicBoolean();
-        HandOffExecutor poor = new HandOffExecutor("poor", 2, false, this::note, () -> {
+        HandOffExecutor starved = new HandOffExecutor("poor", 2, false, this::recordFailure, () -> {
             if (isOutOfThreads.get()) {
                 throw new OutOfMemoryError("simulated Thread.start failure");
             }
         });
         CountDownLatch all = new CountDownLatch(3);
         CountDownLatch busy = new CountDownLatch(1);
-        CountDownLatch begun = new CountDownLatch(1);
-        poor.execute(() -> {
-            begun.countDown();
+        CountDownLatch started = new CountDownLatch(1);
+        starved.execute(() -> {
+            started.countDown();
             await(busy);
         });
-        begun.await();
+        started.await();
         isOutOfThreads.set(true);
         for (int i = 0; i < 3; i++) {
-            poor.execute(all::countDown);
+            starved.execute(all::countDown);
         }
         busy.countDown();
         all.await();
-        poor.shutdownNow();
+        starved.shutdownNow();
     }
 
     @Test
@@ -129,37 +129,37 @@ class HandOffExecutorTest {
     /** Akka Streams blocks like this when it materializes a stream. */
     @Test
     void blockingTaskReleasesItsLocalTasksToThePool() {
-        CompletableFuture<String> answer = new CompletableFuture<>();
-        CompletableFuture<String> heard = new CompletableFuture<>();
+        CompletableFuture<String> response = new CompletableFuture<>();
+        CompletableFuture<String> received = new CompletableFuture<>();
         executor.execute(() -> {
-            executor.execute(() -> answer.complete("here"));
+            executor.execute(() -> response.complete("here"));
             try {
-                heard.complete(Await.result(FutureConverters.asScala(answer), Duration.Inf()));
+                received.complete(Await.result(FutureConverters.asScala(response), Duration.Inf()));
             } catch (Exception e) {
-                heard.completeExceptionally(e);
+                received.completeExceptionally(e);
             }
         });
-        assertThat(heard.join()).isEqualTo("here");
+        assertThat(received.join()).isEqualTo("here");
     }
 
     @Test
     void selfResubmittingTaskDoesNotStarveQueuedTasks() {
-        HandOffExecutor alone = new HandOffExecutor("alone", 1, false, this::note);
+        HandOffExecutor singleThreaded = new HandOffExecutor("alone", 1, false, this::recordFailure);
         try {
             CompletableFuture<Void> waiting = new CompletableFuture<>();
-            Runnable restless = new Runnable() {
+            Runnable selfResubmitting = new Runnable() {
                 @Override
                 public void run() {
-                    alone.execute(this);
+                    singleThreaded.execute(this);
                 }
             };
-            alone.execute(() -> {
-                alone.execute(() -> waiting.complete(null));
-                alone.execute(restless);
+            singleThreaded.execute(() -> {
+                singleThreaded.execute(() -> waiting.complete(null));
+                singleThreaded.execute(selfResubmitting);
             });
             waiting.join();
         } finally {
-            alone.shutdownNow();
+            singleThreaded.shutdownNow();
         }
     }
 
@@ -175,7 +175,7 @@ class HandOffExecutorTest {
 
     @Test
     void blockingThreadRunsTheFollowUpTask() {
-        HandOffExecutor disk = new HandOffExecutor("disk", 1, true, this::note);
+        HandOffExecutor disk = new HandOffExecutor("disk", 1, true, this::recordFailure);
         try {
             CompletableFuture<Thread> writer = new CompletableFuture<>();
             CompletableFuture<Thread> listener = new CompletableFuture<>();
@@ -195,7 +195,7 @@ class HandOffExecutorTest {
 
     @Test
     void blockingTasksRunOnlyOnTheBlockingExecutor() {
-        HandOffExecutor disk = new HandOffExecutor("disk", 1, true, this::note);
+        HandOffExecutor disk = new HandOffExecutor("disk", 1, true, this::recordFailure);
         try {
             CompletableFuture<String> writer = new CompletableFuture<>();
             executor.execute(() ->
@@ -209,7 +209,7 @@ class HandOffExecutorTest {
     /** Otherwise the non-blocking task would wait for the disk. */
     @Test
     void blockingTaskRunsAfterNonBlockingTask() {
-        HandOffExecutor disk = new HandOffExecutor("disk", 2, true, this::note);
+        HandOffExecutor disk = new HandOffExecutor("disk", 2, true, this::recordFailure);
         try {
             BlockingQueue<String> done = new LinkedBlockingQueue<>();
             CompletableFuture<Thread> writer = new CompletableFuture<>();

@@ -1,19 +1,26 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.produce.ContentHashes;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.log.Retention;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.replica.PartitionReply.Fetched;
-import io.millrace.partition.replica.PartitionReply.Produced;
-import io.millrace.partition.replica.PartitionReply.SequenceRefused;
-import io.millrace.partition.state.DedupBounds;
-import io.millrace.partition.state.DuplicateRecord;
-import io.millrace.partition.state.SequenceVerdict;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.PartitionReply.Fetched;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionReply.SequenceRejected;
+import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.Compression;
@@ -64,7 +71,7 @@ class DeduplicationTest {
         return new ReplicaGroup(
                 kit,
                 broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
-                ReplicaGroup.PATIENT_RAFT,
+                ReplicaGroup.STABLE_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
                 log,
@@ -78,14 +85,14 @@ class DeduplicationTest {
     }
 
     private static void assertProduced(PartitionReply reply, long baseOffset, DuplicateRecord... duplicates) {
-        assertAnswer(reply, baseOffset, false, duplicates);
+        assertResponse(reply, baseOffset, false, duplicates);
     }
 
     private static void assertRepeated(PartitionReply reply, long baseOffset, DuplicateRecord... duplicates) {
-        assertAnswer(reply, baseOffset, true, duplicates);
+        assertResponse(reply, baseOffset, true, duplicates);
     }
 
-    private static void assertAnswer(
+    private static void assertResponse(
             PartitionReply reply, long baseOffset, boolean repeated, DuplicateRecord... duplicates) {
         Produced produced = (Produced) reply;
         assertThat(produced.baseOffset()).isEqualTo(baseOffset);
@@ -93,8 +100,8 @@ class DeduplicationTest {
         assertThat(produced.duplicates()).containsExactly(duplicates);
     }
 
-    private static DuplicateRecord at(int place, long offset) {
-        return new DuplicateRecord(place, offset);
+    private static DuplicateRecord at(int recordIndex, long offset) {
+        return new DuplicateRecord(recordIndex, offset);
     }
 
     @Test
@@ -119,12 +126,12 @@ class DeduplicationTest {
                 leader.tell(
                         new PartitionCommand.Produce(i, batch, 2, ContentHashes.of(batch, 1 << 20), probe.getRef()));
             }
-            List<PartitionReply> answers = probe.receiveSeveralMessages(200, ReplicaGroup.PATIENCE);
+            List<PartitionReply> responses = probe.receiveSeveralMessages(200, ReplicaGroup.TIMEOUT);
             List<String> records = group.readAll(leader);
             assertThat(records).hasSize(201).doesNotHaveDuplicates();
             int common = records.indexOf("common");
-            for (PartitionReply answer : answers) {
-                Produced produced = (Produced) answer;
+            for (PartitionReply response : responses) {
+                Produced produced = (Produced) response;
                 assertThat(records.get((int) produced.baseOffset())).isEqualTo("own " + produced.requestId());
                 assertThat(produced.duplicates())
                         .isEqualTo(produced.baseOffset() == common - 1 ? List.of() : List.of(at(1, common)));
@@ -142,7 +149,7 @@ class DeduplicationTest {
                 sent.add(compressed(
                         compression, "x" + sent.size(), compression.name().repeat(100)));
             }
-            assertProduced(group.produce(leader, 10, together(sent)), 1, at(4, 0));
+            assertProduced(group.produce(leader, 10, concatenate(sent)), 1, at(4, 0));
 
             List<RecordBatch> batches =
                     ((Fetched) group.fetch(leader, 1, 1 << 20, 0)).batches().batches();
@@ -165,7 +172,7 @@ class DeduplicationTest {
         return builder.build(compression);
     }
 
-    private static Payload together(List<Bytes> batches) {
+    private static Payload concatenate(List<Bytes> batches) {
         byte[] all = new byte[batches.stream().mapToInt(Bytes::size).sum()];
         int at = 0;
         for (Bytes batch : batches) {
@@ -190,7 +197,7 @@ class DeduplicationTest {
             assertRepeated(group.produceAs(ref(second), 7, 0, 0, "c", "a", "d"), 2, at(1, 0));
             assertRepeated(group.produceAs(ref(second), 7, 0, 3, "b", "a"), -1, at(0, 1), at(1, 0));
             assertRepeated(group.produceAs(ref(second), 7, 0, 5, "e"), 4);
-            assertThat(((SequenceRefused) group.produceAs(ref(second), 7, 0, 7, "f")).verdict())
+            assertThat(((SequenceRejected) group.produceAs(ref(second), 7, 0, 7, "f")).verdict())
                     .isEqualTo(new SequenceVerdict.OutOfOrder(6));
             assertProduced(group.produceAs(ref(second), 7, 0, 6, "f"), 5);
             assertThat(group.readAll(ref(second))).containsExactly("a", "b", "c", "d", "e", "f");
@@ -212,7 +219,7 @@ class DeduplicationTest {
             for (int round = 0; round < 2; round++) {
                 group.stop(1);
                 if (round == 1) {
-                    assertThat(deleteSaved()).isPositive();
+                    assertThat(deleteProducerSnapshots()).isPositive();
                 }
                 group.start(1);
                 leader = group.awaitLeader(leader.term());
@@ -224,16 +231,16 @@ class DeduplicationTest {
         }
     }
 
-    private int deleteSaved() throws IOException {
-        List<Path> saved;
+    private int deleteProducerSnapshots() throws IOException {
+        List<Path> snapshots;
         try (Stream<Path> files = Files.walk(directory)) {
-            saved = files.filter(file -> file.getFileName().toString().startsWith("producers-"))
+            snapshots = files.filter(file -> file.getFileName().toString().startsWith("producers-"))
                     .toList();
         }
-        for (Path file : saved) {
+        for (Path file : snapshots) {
             Files.delete(file);
         }
-        return saved.size();
+        return snapshots.size();
     }
 
     @Test

@@ -1,14 +1,21 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.runtime.TransferOutcome;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.LogWriterTest;
 import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.replica.PartitionReply.Produced;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.protocol.FlushPolicy;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,7 +53,7 @@ class FlushPolicyTest {
         ReplicaGroup group = new ReplicaGroup(
                 KIT,
                 this::disk,
-                ReplicaGroup.PATIENT_RAFT,
+                ReplicaGroup.STABLE_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
                 LogSettings.DEFAULT.withFlush(FlushPolicy.OS).withSegmentBytes(16 << 10),
@@ -59,7 +66,7 @@ class FlushPolicyTest {
      * Waits until the leader's first entry is on all disks. On a busy machine, a late fsync of that entry would also
      * flush the test's records.
      */
-    private static LeaderObserved settledLeader(ReplicaGroup group) {
+    private static LeaderObserved awaitStableLeader(ReplicaGroup group) {
         LeaderObserved leader = group.awaitLeader(0);
         for (int broker = 1; broker <= 3; broker++) {
             awaitCaughtUp(group, broker, leader.replica().brokerId());
@@ -76,7 +83,7 @@ class FlushPolicyTest {
     }
 
     private static void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.PATIENCE, () -> {
+        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
             assertion.run();
             return null;
         });
@@ -93,7 +100,7 @@ class FlushPolicyTest {
     /** Cuts the power to all these brokers before any of them restarts. */
     private void losePower(ReplicaGroup group, int... brokers) {
         for (int broker : brokers) {
-            disk(broker).storage.crash(LogWriterTest.nothingSurvives());
+            disk(broker).storage.crash(LogWriterTest.dropUnflushed());
             group.stop(broker);
         }
     }
@@ -104,7 +111,7 @@ class FlushPolicyTest {
         }
     }
 
-    private void awaitSavedProducers(int broker) {
+    private void awaitProducerSnapshot(int broker) {
         await(() -> assertThat(disk(broker).storage.list()).anyMatch(name -> name.startsWith("producers-")));
     }
 
@@ -123,10 +130,10 @@ class FlushPolicyTest {
         ReplicaGroup group = group(1, 2, 3);
         ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
         assertWritten(group.produce(leader, "a"));
-        disks.values().forEach(TestDisk::hangForces);
+        disks.values().forEach(TestDisk::hangFsyncs);
         assertWritten(group.produce(leader, "b"));
         assertThat(group.readAll(leader)).containsExactly("a", "b");
-        disks.values().forEach(TestDisk::goOn);
+        disks.values().forEach(TestDisk::resume);
     }
 
     @Test
@@ -145,7 +152,7 @@ class FlushPolicyTest {
     @Test
     void followerRecoversFromTheLeaderAfterPowerLoss() {
         ReplicaGroup group = group(1, 2, 3);
-        LeaderObserved first = settledLeader(group);
+        LeaderObserved first = awaitStableLeader(group);
         int leader = first.replica().brokerId();
         int follower = leader % 3 + 1;
         assertWritten(group.produce(ref(first), "a", "b"));
@@ -161,7 +168,7 @@ class FlushPolicyTest {
     @Test
     void powerLossOnAllBrokersKeepsFlushedRecordsAndTheGroupRecovers() {
         ReplicaGroup group = group(1, 2, 3);
-        LeaderObserved first = settledLeader(group);
+        LeaderObserved first = awaitStableLeader(group);
         String large = "x".repeat(10_000);
         assertWritten(group.produce(ref(first), large));
         assertWritten(group.produce(ref(first), large)); // rolls the segment, which flushes the first record
@@ -181,7 +188,7 @@ class FlushPolicyTest {
         ReplicaGroup group = group(1);
         LeaderObserved first = group.awaitLeader(0);
         assertWritten(group.produceAs(ref(first), 7, 0, 0, "x".repeat(5_000)));
-        awaitSavedProducers(1);
+        awaitProducerSnapshot(1);
         losePower(group, 1);
         start(group, 1);
         LeaderObserved second = group.awaitLeader(first.term());
@@ -198,57 +205,57 @@ class FlushPolicyTest {
     @Test
     void replicaFailsUntilRestartWhenAMajorityLostItsCommittedEntries() {
         ReplicaGroup group = group(1, 2, 3);
-        LeaderObserved first = settledLeader(group);
+        LeaderObserved first = awaitStableLeader(group);
         int leader = first.replica().brokerId();
-        int knowing = leader % 3 + 1;
-        int other = 6 - leader - knowing;
+        int survivor = leader % 3 + 1;
+        int other = 6 - leader - survivor;
         assertWritten(group.produce(ref(first), "lost"));
-        awaitCaughtUp(group, knowing, leader);
-        await(() -> assertThat(group.status(knowing).highWatermark()).isOne());
-        group.cutOff(knowing);
+        awaitCaughtUp(group, survivor, leader);
+        await(() -> assertThat(group.status(survivor).highWatermark()).isOne());
+        group.isolate(survivor);
         losePower(group, leader, other);
         start(group, leader, other);
         LeaderObserved second = group.awaitLeader(first.term());
         assertWritten(group.produce(ref(second), "a"));
-        group.reconnect(knowing);
+        group.reconnect(survivor);
         await(() -> {
-            assertThat(group.status(knowing).state()).isEqualTo("FAILED");
-            assertThat(group.status(knowing).problem()).contains("committed entry");
+            assertThat(group.status(survivor).state()).isEqualTo("FAILED");
+            assertThat(group.status(survivor).problem()).contains("committed entry");
         });
         assertWritten(group.produce(ref(second), "b"));
 
-        group.stop(knowing);
-        group.start(knowing);
-        awaitCaughtUp(group, knowing, second.replica().brokerId());
+        group.stop(survivor);
+        group.start(survivor);
+        awaitCaughtUp(group, survivor, second.replica().brokerId());
         assertThat(group.readAll(ref(second))).containsExactly("a", "b");
     }
 
     @Test
     void replicaReportsRecoveringWhileLookingUpItsEndOffset() {
         ReplicaGroup group = group(1, 2, 3);
-        LeaderObserved first = settledLeader(group);
+        LeaderObserved first = awaitStableLeader(group);
         int leader = first.replica().brokerId();
-        int kept = leader % 3 + 1;
-        int other = 6 - leader - kept;
+        int survivor = leader % 3 + 1;
+        int other = 6 - leader - survivor;
         assertWritten(group.produce(ref(first), "lost"));
-        awaitCaughtUp(group, kept, leader);
-        group.stop(kept);
+        awaitCaughtUp(group, survivor, leader);
+        group.stop(survivor);
         losePower(group, leader, other);
         start(group, leader, other);
         LeaderObserved second = group.awaitLeader(first.term());
         assertWritten(group.produce(ref(second), "a"));
-        group.cutOff(kept);
-        group.start(kept);
-        await(() -> assertThat(group.status(kept).state()).isEqualTo("RUNNING"));
+        group.isolate(survivor);
+        group.start(survivor);
+        await(() -> assertThat(group.status(survivor).state()).isEqualTo("RUNNING"));
 
-        disk(kept).hangReads();
+        disk(survivor).hangReads();
         try {
-            group.reconnect(kept);
-            await(() -> assertThat(group.status(kept).state()).isEqualTo("RECOVERING"));
+            group.reconnect(survivor);
+            await(() -> assertThat(group.status(survivor).state()).isEqualTo("RECOVERING"));
         } finally {
-            disk(kept).goOn();
+            disk(survivor).resume();
         }
-        awaitCaughtUp(group, kept, second.replica().brokerId());
+        awaitCaughtUp(group, survivor, second.replica().brokerId());
         assertThat(group.readAll(ref(second))).containsExactly("a");
     }
 
@@ -259,27 +266,27 @@ class FlushPolicyTest {
     @Test
     void replicaDiscardsEntriesAndProducerStateThatAMajorityLost() {
         ReplicaGroup group = group(1, 2, 3);
-        LeaderObserved first = settledLeader(group);
+        LeaderObserved first = awaitStableLeader(group);
         int leader = first.replica().brokerId();
-        int kept = leader % 3 + 1;
-        int other = 6 - leader - kept;
+        int survivor = leader % 3 + 1;
+        int other = 6 - leader - survivor;
         assertWritten(group.produceAs(ref(first), 7, 0, 0, "x".repeat(5_000)));
-        awaitCaughtUp(group, kept, leader);
-        awaitSavedProducers(kept);
-        group.stop(kept);
+        awaitCaughtUp(group, survivor, leader);
+        awaitProducerSnapshot(survivor);
+        group.stop(survivor);
         losePower(group, leader, other);
         start(group, leader, other);
         LeaderObserved second = group.awaitLeader(first.term());
         assertWritten(group.produceAs(ref(second), 8, 0, 0, "a"));
-        group.start(kept);
-        awaitCaughtUp(group, kept, second.replica().brokerId());
+        group.start(survivor);
+        awaitCaughtUp(group, survivor, second.replica().brokerId());
 
         TestProbe<TransferOutcome> transferred = KIT.createTestProbe();
         group.raft(second.replica().brokerId())
-                .tell(new RaftCommand.TransferLeadership(new NodeId(kept), transferred.getRef()));
-        assertThat(transferred.receiveMessage(ReplicaGroup.PATIENCE)).isInstanceOf(TransferOutcome.HandedOver.class);
+                .tell(new RaftCommand.TransferLeadership(new NodeId(survivor), transferred.getRef()));
+        assertThat(transferred.receiveMessage(ReplicaGroup.TIMEOUT)).isInstanceOf(TransferOutcome.Transferred.class);
         LeaderObserved third = group.awaitLeader(second.term());
-        assertThat(third.replica().brokerId()).isEqualTo(kept);
+        assertThat(third.replica().brokerId()).isEqualTo(survivor);
         assertThat(group.readAll(ref(third))).containsExactly("a");
         assertDuplicate(group.produceAs(ref(third), 8, 0, 0, "a"));
         assertWritten(group.produceAs(ref(third), 7, 0, 0, "x".repeat(5_000)));

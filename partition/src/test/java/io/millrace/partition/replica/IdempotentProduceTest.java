@@ -1,17 +1,23 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.replica.PartitionReply.NotLeader;
-import io.millrace.partition.replica.PartitionReply.OutcomeUnknown;
-import io.millrace.partition.replica.PartitionReply.Produced;
-import io.millrace.partition.replica.PartitionReply.SequenceRefused;
-import io.millrace.partition.state.SequenceVerdict;
-import io.millrace.partition.state.SequenceVerdict.UnknownProducer;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.replica.api.PartitionReply.NotLeader;
+import io.millrace.partition.replica.api.PartitionReply.OutcomeUnknown;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionReply.SequenceRejected;
+import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.producer.SequenceVerdict.UnknownProducer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +53,7 @@ class IdempotentProduceTest {
         return new ReplicaGroup(
                 kit,
                 this::disk,
-                ReplicaGroup.PATIENT_RAFT,
+                ReplicaGroup.STABLE_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
                 LogSettings.DEFAULT,
@@ -63,7 +69,7 @@ class IdempotentProduceTest {
         return new ReplicaGroup(
                 kit,
                 this::disk,
-                ReplicaGroup.PATIENT_RAFT,
+                ReplicaGroup.STABLE_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
                 LogSettings.DEFAULT.withSegmentBytes(16 << 10),
@@ -96,11 +102,11 @@ class IdempotentProduceTest {
                 leader.tell(
                         new PartitionCommand.Produce(i, ReplicaGroup.batchOf(7, 0, 0, "a", "b"), 2, probe.getRef()));
             }
-            List<PartitionReply> answers = probe.receiveSeveralMessages(100, ReplicaGroup.PATIENCE);
-            assertThat(answers).allSatisfy(answer -> assertThat(((Produced) answer).baseOffset())
+            List<PartitionReply> responses = probe.receiveSeveralMessages(100, ReplicaGroup.TIMEOUT);
+            assertThat(responses).allSatisfy(response -> assertThat(((Produced) response).baseOffset())
                     .isEqualTo(1));
-            assertThat(answers)
-                    .filteredOn(answer -> !((Produced) answer).repeated())
+            assertThat(responses)
+                    .filteredOn(response -> !((Produced) response).repeated())
                     .hasSize(1);
             assertThat(group.readAll(leader)).containsExactly("before", "a", "b");
         }
@@ -111,12 +117,12 @@ class IdempotentProduceTest {
         try (ReplicaGroup group = group(1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             assertThat(group.produceAs(leader, 7, 0, 3, "x"))
-                    .isInstanceOfSatisfying(SequenceRefused.class, refused -> assertThat(refused.verdict())
+                    .isInstanceOfSatisfying(SequenceRejected.class, rejected -> assertThat(rejected.verdict())
                             .isEqualTo(UnknownProducer.UNKNOWN_PRODUCER));
             assertWritten(group.produceAs(leader, 7, 1, 0, "a", "b"), 0);
-            assertThat(((SequenceRefused) group.produceAs(leader, 7, 1, 3, "d")).verdict())
+            assertThat(((SequenceRejected) group.produceAs(leader, 7, 1, 3, "d")).verdict())
                     .isEqualTo(new SequenceVerdict.OutOfOrder(2));
-            assertThat(((SequenceRefused) group.produceAs(leader, 7, 0, 0, "old")).verdict())
+            assertThat(((SequenceRejected) group.produceAs(leader, 7, 0, 0, "old")).verdict())
                     .isEqualTo(new SequenceVerdict.Fenced((short) 1));
             assertWritten(group.produceAs(leader, 7, 1, 2, "c"), 2);
             assertThat(group.readAll(leader)).containsExactly("a", "b", "c");
@@ -146,7 +152,7 @@ class IdempotentProduceTest {
             LeaderObserved first = group.awaitLeader(0);
             int broker = first.replica().brokerId();
             assertWritten(group.produceAs(ref(first), 7, 0, 0, "a"), 0);
-            group.cutOff(broker);
+            group.isolate(broker);
             assertThat(group.produceAs(ref(first), 7, 0, 1, "b"))
                     .isInstanceOfAny(OutcomeUnknown.class, NotLeader.class);
 
@@ -217,7 +223,7 @@ class IdempotentProduceTest {
 
             group.stop(first.replica().brokerId());
             LeaderObserved second = group.awaitLeader(first.term());
-            assertThat(((SequenceRefused) group.produceAs(ref(second), 7, 0, 1, "e")).verdict())
+            assertThat(((SequenceRejected) group.produceAs(ref(second), 7, 0, 1, "e")).verdict())
                     .isEqualTo(SequenceVerdict.UnknownProducer.UNKNOWN_PRODUCER);
             assertDuplicate(group.produceAs(ref(second), 8, 0, 2, "d"), 3);
             assertThat(group.readAll(ref(second))).containsExactly("a", "b", "c", "d");
@@ -226,8 +232,8 @@ class IdempotentProduceTest {
 
     @Test
     void shortenedExpiryAppliesToRunningReplicas() {
-        PartitionSettings usual = PartitionSettings.DEFAULT;
-        long shorter = usual.producerExpiryMillis() / 10;
+        PartitionSettings defaults = PartitionSettings.DEFAULT;
+        long shorter = defaults.producerExpiryMillis() / 10;
         try (ReplicaGroup group = group(1)) {
             LeaderObserved leader = group.awaitLeader(0);
             assertWritten(group.produceAs(ref(leader), 7, 0, 0, "a"), 0);
@@ -239,17 +245,17 @@ class IdempotentProduceTest {
             assertWritten(group.produceAs(ref(leader), 8, 0, 2, "e"), 4); // writes a log time entry that follows "d"
 
             group.settings = new PartitionSettings(
-                    usual.queueBytesMax(),
-                    usual.proposalBytesMax(),
-                    usual.proposalsInflightMax(),
-                    usual.waitingFetchesMax(),
-                    usual.fetchBytesMax(),
+                    defaults.queueBytesMax(),
+                    defaults.proposalBytesMax(),
+                    defaults.proposalsInflightMax(),
+                    defaults.waitingFetchesMax(),
+                    defaults.fetchBytesMax(),
                     shorter,
-                    usual.proposalRequestsMax(),
-                    usual.lingerMillis());
+                    defaults.proposalRequestsMax(),
+                    defaults.lingerMillis());
             group.wallClockMillis.addAndGet(2 * shorter);
             assertWritten(group.produceAs(ref(leader), 8, 0, 3, "f"), 5);
-            assertThat(((SequenceRefused) group.produceAs(ref(leader), 7, 0, 2, "g")).verdict())
+            assertThat(((SequenceRejected) group.produceAs(ref(leader), 7, 0, 2, "g")).verdict())
                     .isEqualTo(SequenceVerdict.UnknownProducer.UNKNOWN_PRODUCER);
         }
     }

@@ -1,5 +1,10 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.runtime.TermAndVote;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -18,33 +23,33 @@ class LostJournalTest {
         this.directory = directory;
     }
 
-    private interface Life {
-        void live(ActorTestKit kit, ReplicaGroup group);
+    private interface Incarnation {
+        void run(ActorTestKit kit, ReplicaGroup group);
     }
 
     /** Runs one incarnation of a partition that was created on broker 1. */
-    private void live(Life life) {
+    private void run(Incarnation incarnation) {
         ActorTestKit kit = ActorTestKit.create(ReplicaGroup.CONFIG);
         try (ReplicaGroup group = new ReplicaGroup(kit, directory, 1, PartitionSettings.DEFAULT, 1)) {
-            life.live(kit, group);
+            incarnation.run(kit, group);
         } finally {
             kit.shutdownTestKit();
         }
     }
 
-    private static void relocate(ActorTestKit kit, ReplicaGroup group, long index, int broker) {
-        TestProbe<PartitionControl.Reassigned> relocated = kit.createTestProbe();
+    private static void reassign(ActorTestKit kit, ReplicaGroup group, long index, int broker) {
+        TestProbe<PartitionControl.Reassigned> reassigned = kit.createTestProbe();
         group.start(broker);
-        group.relocate(index, Set.of(broker), relocated.getRef());
-        assertThat(relocated.receiveMessage(ReplicaGroup.PATIENCE).replica().brokerId())
+        group.reassign(index, Set.of(broker), reassigned.getRef());
+        assertThat(reassigned.receiveMessage(ReplicaGroup.TIMEOUT).replica().brokerId())
                 .isEqualTo(broker);
     }
 
     /** Runs incarnations {@code first} to 3. Each adds a record and checks that the earlier ones survive. */
-    private void eachLifeAddsARecord(int first) {
-        for (int lives = first; lives <= 3; lives++) {
-            int records = lives;
-            live((kit, group) -> {
+    private void addOneRecordPerIncarnation(int first) {
+        for (int number = first; number <= 3; number++) {
+            int records = number;
+            run((kit, group) -> {
                 var leader = group.awaitLeader(0).leaderRef().orElseThrow();
                 group.produce(leader, "a");
                 assertThat(group.readAll(leader)).hasSize(records);
@@ -54,45 +59,45 @@ class LostJournalTest {
 
     @Test
     void soleReplicaContinuesWithItsLog() {
-        eachLifeAddsARecord(1);
+        addOneRecordPerIncarnation(1);
     }
 
     /** The membership in its log still has the old incarnation. */
     @Test
     void replicaCanBeReassignedAfterLosingItsJournal() {
-        live((kit, group) -> group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a"));
-        live((kit, group) -> {
+        run((kit, group) -> group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a"));
+        run((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "b");
-            relocate(kit, group, 7, 2);
+            reassign(kit, group, 7, 2);
         });
     }
 
     /** The membership in its log then has a later incarnation than the original one. */
     @Test
     void replicaReassignedBackKeepsItsRecords() {
-        live((kit, group) -> {
+        run((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a");
-            relocate(kit, group, 7, 2);
+            reassign(kit, group, 7, 2);
             group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.PATIENCE);
-            group.joined = 1;
-            relocate(kit, group, 8, 1);
+            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.TIMEOUT);
+            group.addedReplicas = 1;
+            reassign(kit, group, 8, 1);
         });
-        eachLifeAddsARecord(2);
+        addOneRecordPerIncarnation(2);
     }
 
     /** The replica did not bootstrap the group, so only its log shows that it is the sole voter. */
     @Test
     void reassignedReplicaKeepsItsRecords() {
-        live((kit, group) -> {
+        run((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a", "b");
-            group.joined = 1;
-            relocate(kit, group, 7, 2);
+            group.addedReplicas = 1;
+            reassign(kit, group, 7, 2);
         });
-        for (int lives = 2; lives <= 3; lives++) {
-            live((kit, group) -> {
+        for (int number = 2; number <= 3; number++) {
+            run((kit, group) -> {
                 group.stop(1);
-                group.joined = -1;
+                group.addedReplicas = -1;
                 group.start(2);
                 LeaderObserved leader = group.awaitLeader(0);
                 while (leader.replica().brokerId() != 2) {
@@ -106,14 +111,14 @@ class LostJournalTest {
     /** Its partial log shows it as the sole voter, but that predates the reassignment. */
     @Test
     void replicaBeingCopiedCannotVote() {
-        live((kit, group) -> {
+        run((kit, group) -> {
             group.produce(group.awaitLeader(0).leaderRef().orElseThrow(), "a");
             group.stop(1);
             PersistenceTestKit journal = PersistenceTestKit.create(kit.system());
             journal.clearAll();
-            group.joined = 1;
+            group.addedReplicas = 1;
             group.start(1);
-            kit.createTestProbe().awaitAssert(ReplicaGroup.PATIENCE, () -> assertThat(
+            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
                             journal.persistedInStorage("raft|" + group.id(1).entityId()))
                     .isNotEmpty()
                     .allSatisfy(state ->

@@ -1,5 +1,11 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -24,7 +30,7 @@ class MinInSyncTest {
         try (ReplicaGroup group = new ReplicaGroup(
                 KIT,
                 broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
-                ReplicaGroup.PATIENT_RAFT,
+                ReplicaGroup.STABLE_RAFT,
                 11_000,
                 PartitionSettings.DEFAULT,
                 1,
@@ -35,19 +41,19 @@ class MinInSyncTest {
             setMinInSync(group, leader, 3);
             assertThat(group.produce(ref, "all are there")).isInstanceOf(PartitionReply.Produced.class);
 
-            int away = leader.replica().brokerId() % 3 + 1;
-            group.stop(away);
-            awaitAnswer(group, ref, PartitionReply.NotEnoughReplicas.class);
-            var refused = (PartitionReply.NotEnoughReplicas) group.produce(ref, "one is not");
-            assertThat(refused.inSync()).isEqualTo(2);
-            assertThat(refused.required()).isEqualTo(3);
+            int follower = leader.replica().brokerId() % 3 + 1;
+            group.stop(follower);
+            awaitResponse(group, ref, PartitionReply.NotEnoughReplicas.class);
+            var rejected = (PartitionReply.NotEnoughReplicas) group.produce(ref, "one is not");
+            assertThat(rejected.inSync()).isEqualTo(2);
+            assertThat(rejected.required()).isEqualTo(3);
             setMinInSync(group, leader, 2);
             assertThat(group.produce(ref, "two do")).isInstanceOf(PartitionReply.Produced.class);
             setMinInSync(group, leader, 3);
             assertThat(group.produce(ref, "not any more")).isInstanceOf(PartitionReply.NotEnoughReplicas.class);
 
-            group.start(away);
-            awaitAnswer(group, ref, PartitionReply.Produced.class);
+            group.start(follower);
+            awaitResponse(group, ref, PartitionReply.Produced.class);
             assertThat(group.readAll(ref))
                     .contains("all are there", "two do")
                     .doesNotContain("one is not", "not any more");
@@ -59,10 +65,10 @@ class MinInSyncTest {
         group.status(leader.replica().brokerId()); // the response proves that the earlier message was processed
     }
 
-    private static void awaitAnswer(
+    private static void awaitResponse(
             ReplicaGroup group, ActorRef<PartitionCommand> leader, Class<? extends PartitionReply> kind) {
         TestProbe<Void> probe = KIT.createTestProbe();
-        probe.awaitAssert(ReplicaGroup.PATIENCE, () -> {
+        probe.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
             assertThat(group.produce(leader, "meanwhile")).isInstanceOf(kind);
             return null;
         });

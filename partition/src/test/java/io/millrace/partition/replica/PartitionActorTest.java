@@ -1,5 +1,13 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.runtime.JournalOutOfSpace;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -7,14 +15,14 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
-import io.millrace.partition.raft.LogPosition;
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.replica.PartitionReply.Fetched;
-import io.millrace.partition.replica.PartitionReply.NotLeader;
-import io.millrace.partition.replica.PartitionReply.OffsetOutOfRange;
-import io.millrace.partition.replica.PartitionReply.Overloaded;
-import io.millrace.partition.replica.PartitionReply.Produced;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.replica.api.PartitionReply.Fetched;
+import io.millrace.partition.replica.api.PartitionReply.NotLeader;
+import io.millrace.partition.replica.api.PartitionReply.OffsetOutOfRange;
+import io.millrace.partition.replica.api.PartitionReply.Overloaded;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -143,7 +151,7 @@ class PartitionActorTest {
                 ref(leader).tell(new PartitionCommand.Produce(i, ReplicaGroup.batch("m" + i), 1, probe.getRef()));
             }
             for (int i = 0; i < 1_000; i++) {
-                Produced produced = (Produced) probe.receiveMessage(ReplicaGroup.PATIENCE);
+                Produced produced = (Produced) probe.receiveMessage(ReplicaGroup.TIMEOUT);
                 assertThat(produced.requestId()).isEqualTo(i);
                 assertThat(produced.baseOffset()).isEqualTo(i);
             }
@@ -159,9 +167,9 @@ class PartitionActorTest {
             LeaderObserved leader = group.awaitLeader(0);
             int follower = leader.replica().brokerId() % 3 + 1;
             // The leader may have been elected before this follower learned of it.
-            kit.createTestProbe().awaitAssert(ReplicaGroup.PATIENCE, () -> {
-                NotLeader answer = (NotLeader) group.produce(group.replica(follower), "a");
-                assertThat(answer.leader()).hasValue(leader.replica().brokerId());
+            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+                NotLeader response = (NotLeader) group.produce(group.replica(follower), "a");
+                assertThat(response.leader()).hasValue(leader.replica().brokerId());
                 return null;
             });
         }
@@ -174,7 +182,7 @@ class PartitionActorTest {
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             leader.tell(new PartitionCommand.Fetch(1, 0, 1_000, 1, 60_000, probe.getRef()));
             group.produce(leader, "a");
-            Fetched woken = (Fetched) probe.receiveMessage(ReplicaGroup.PATIENCE);
+            Fetched woken = (Fetched) probe.receiveMessage(ReplicaGroup.TIMEOUT);
             assertThat(ReplicaGroup.records(woken.batches())).hasSize(1);
 
             Fetched empty = (Fetched) group.fetch(leader, 1, 1_000, 10);
@@ -188,9 +196,9 @@ class PartitionActorTest {
         try (ReplicaGroup group = group(1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             group.produce(leader, "a", "b");
-            OffsetOutOfRange answer = (OffsetOutOfRange) group.fetch(leader, 3, 1_000, 0);
-            assertThat(answer.earliest()).isEqualTo(0);
-            assertThat(answer.latest()).isEqualTo(2);
+            OffsetOutOfRange response = (OffsetOutOfRange) group.fetch(leader, 3, 1_000, 0);
+            assertThat(response.earliest()).isEqualTo(0);
+            assertThat(response.latest()).isEqualTo(2);
             assertThat(group.fetch(leader, -1, 1_000, 0)).isInstanceOf(OffsetOutOfRange.class);
         }
     }
@@ -219,7 +227,7 @@ class PartitionActorTest {
             group.produce(leader, "x".repeat(1_000));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             leader.tell(new PartitionCommand.Fetch(1, 0, 1_500, 1_500, 600_000, probe.getRef()));
-            Fetched first = (Fetched) probe.receiveMessage(ReplicaGroup.PATIENCE);
+            Fetched first = (Fetched) probe.receiveMessage(ReplicaGroup.TIMEOUT);
             assertThat(ReplicaGroup.records(first.batches())).hasSize(1);
         }
     }
@@ -229,9 +237,9 @@ class PartitionActorTest {
         try (ReplicaGroup group = group(1, 2, 3)) {
             LeaderObserved leader = group.awaitLeader(0);
             int broker = leader.replica().brokerId();
-            group.cutOff(broker);
-            PartitionReply answer = group.produce(ref(leader), "lost?");
-            assertThat(answer).isInstanceOfAny(PartitionReply.OutcomeUnknown.class, NotLeader.class);
+            group.isolate(broker);
+            PartitionReply response = group.produce(ref(leader), "lost?");
+            assertThat(response).isInstanceOfAny(PartitionReply.OutcomeUnknown.class, NotLeader.class);
 
             LeaderObserved next = group.awaitLeader(leader.term());
             group.produce(ref(next), "kept");
@@ -243,16 +251,16 @@ class PartitionActorTest {
     @Test
     void produceIsRejectedImmediatelyWhenTheQueueIsFull() {
         PartitionSettings small =
-                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 0);
+                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 0);
         try (ReplicaGroup group = group(small, 1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             for (int i = 0; i < 50; i++) {
                 leader.tell(new PartitionCommand.Produce(i, ReplicaGroup.batch("x".repeat(500)), 1, probe.getRef()));
             }
-            List<PartitionReply> answers = new ArrayList<>(probe.receiveSeveralMessages(50, ReplicaGroup.PATIENCE));
-            assertThat(answers).hasAtLeastOneElementOfType(Overloaded.class);
-            long produced = answers.stream().filter(Produced.class::isInstance).count();
+            List<PartitionReply> responses = new ArrayList<>(probe.receiveSeveralMessages(50, ReplicaGroup.TIMEOUT));
+            assertThat(responses).hasAtLeastOneElementOfType(Overloaded.class);
+            long produced = responses.stream().filter(Produced.class::isInstance).count();
             assertThat(group.readAll(leader)).hasSize((int) produced);
         }
     }
@@ -260,7 +268,7 @@ class PartitionActorTest {
     @Test
     void loneRequestIsWrittenAfterTheLingerTime() {
         PartitionSettings lingering =
-                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.PRODUCER_EXPIRY_USUAL, 1_024, 200);
+                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 200);
         try (ReplicaGroup group = group(lingering, 1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             long sentNanos = System.nanoTime();
@@ -277,7 +285,7 @@ class PartitionActorTest {
             Path files = directory.resolve("broker-1").resolve(group.id(1).group());
             assertThat(files).isDirectory();
             group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.PATIENCE);
+            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.TIMEOUT);
             assertThat(Files.exists(files)).isFalse();
         }
     }
@@ -288,19 +296,19 @@ class PartitionActorTest {
         long topicId = lastTopicId + 1;
         Path root = directory.resolve("broker-1");
         Path files = root.resolve(new ReplicaId("orders", topicId, 0, 1).group());
-        Path aside = root.resolve(files.getFileName() + Disk.SET_ASIDE_SUFFIX);
-        Files.createDirectories(aside);
-        Files.writeString(aside.resolve("00000000000000000001.log"), "damaged");
+        Path quarantined = root.resolve(files.getFileName() + Disk.QUARANTINE_SUFFIX);
+        Files.createDirectories(quarantined);
+        Files.writeString(quarantined.resolve("00000000000000000001.log"), "damaged");
         Files.createDirectories(files.resolve("00000000000000000001.log")); // cannot be opened
         try (ReplicaGroup group = group(1)) {
-            group.observer().expectMessageClass(LeaderObserved.class, ReplicaGroup.PATIENCE);
+            group.observer().expectMessageClass(LeaderObserved.class, ReplicaGroup.TIMEOUT);
             assertHasFailed(group, 1, "cannot open the log");
             Files.delete(files.resolve("00000000000000000001.log"));
             Files.writeString(files.resolve("00000000000000000001.log"), "whatever");
             group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.PATIENCE);
+            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.TIMEOUT);
             assertThat(files).doesNotExist();
-            assertThat(aside).doesNotExist();
+            assertThat(quarantined).doesNotExist();
         }
     }
 
@@ -311,14 +319,14 @@ class PartitionActorTest {
             int broker = leader.replica().brokerId();
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             ref(leader).tell(new PartitionCommand.Fetch(1, 0, 1_000, 1, 60_000, probe.getRef()));
-            group.cutOff(broker); // the next proposal stays in flight
+            group.isolate(broker); // the next proposal stays in flight
             ref(leader).tell(new PartitionCommand.Produce(2, ReplicaGroup.batch("a"), 1, probe.getRef()));
             group.replica(broker).tell(ReplicaMessage.Delete.INSTANCE);
             assertThat(List.of(
-                            probe.receiveMessage(ReplicaGroup.PATIENCE).requestId(),
-                            probe.receiveMessage(ReplicaGroup.PATIENCE).requestId()))
+                            probe.receiveMessage(ReplicaGroup.TIMEOUT).requestId(),
+                            probe.receiveMessage(ReplicaGroup.TIMEOUT).requestId()))
                     .containsExactlyInAnyOrder(1L, 2L);
-            probe.expectTerminated(group.replica(broker), ReplicaGroup.PATIENCE);
+            probe.expectTerminated(group.replica(broker), ReplicaGroup.TIMEOUT);
         }
     }
 
@@ -330,12 +338,12 @@ class PartitionActorTest {
         Files.createFile(files); // a file where the directory should be
         try (ReplicaGroup group = group(1)) {
             assertThat(group.observer()
-                            .expectMessageClass(LeaderObserved.class, ReplicaGroup.PATIENCE)
+                            .expectMessageClass(LeaderObserved.class, ReplicaGroup.TIMEOUT)
                             .leaderRef())
                     .isEmpty();
             assertHasFailed(group, 1, "cannot open the log");
             group.replica(1).tell(ReplicaMessage.Delete.INSTANCE);
-            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.PATIENCE);
+            kit.createTestProbe().expectTerminated(group.replica(1), ReplicaGroup.TIMEOUT);
         }
     }
 
@@ -356,7 +364,7 @@ class PartitionActorTest {
                                     leader.term() + 5,
                                     0,
                                     LogPosition.ZERO)));
-            kit.createTestProbe().awaitAssert(ReplicaGroup.PATIENCE, () -> {
+            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
                 assertHasFailed(group, broker, "");
                 return null;
             });
@@ -379,7 +387,7 @@ class PartitionActorTest {
                             kit.<ReplicaMessage.PeerMessage>createTestProbe().getRef(),
                             new Message.VoteRequest(
                                     new NodeId(2), new NodeId(1), 100, new LogPosition(100, 99), true)));
-            broker.receiveMessage(ReplicaGroup.PATIENCE);
+            broker.receiveMessage(ReplicaGroup.TIMEOUT);
         }
     }
 

@@ -1,16 +1,21 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.runtime.LogWriterTest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.log.Retention;
-import io.millrace.partition.replica.PartitionReply.Produced;
-import io.millrace.partition.state.DedupBounds;
-import io.millrace.partition.state.DuplicateRecord;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.protocol.FlushPolicy;
 import java.util.List;
 import java.util.Optional;
@@ -29,7 +34,7 @@ class ReconfigureTest {
     private final ReplicaGroup group = new ReplicaGroup(
             KIT,
             broker -> disk,
-            ReplicaGroup.PATIENT_RAFT,
+            ReplicaGroup.STABLE_RAFT,
             ++lastTopicId,
             PartitionSettings.DEFAULT,
             LogSettings.DEFAULT.withFlush(FlushPolicy.OS).withSegmentBytes(4 << 10),
@@ -50,14 +55,14 @@ class ReconfigureTest {
     }
 
     private LeaderObserved afterPowerLoss(LeaderObserved before) {
-        disk.storage.crash(LogWriterTest.nothingSurvives());
+        disk.storage.crash(LogWriterTest.dropUnflushed());
         group.stop(1);
         group.start(1);
         return group.awaitLeader(before.term());
     }
 
     /** Waits until the replica has processed all earlier messages. */
-    private void awaitTold() {
+    private void awaitProcessed() {
         group.status(1);
     }
 
@@ -66,7 +71,7 @@ class ReconfigureTest {
         LeaderObserved first = group.awaitLeader(0);
         assertThat(group.produce(ref(first), "before")).isInstanceOf(Produced.class);
         group.reconfigure(FlushPolicy.COMMIT, Retention.FOREVER, NO_DEDUP);
-        awaitTold();
+        awaitProcessed();
         assertThat(group.produce(ref(first), "after")).isInstanceOf(Produced.class);
         LeaderObserved second = afterPowerLoss(first);
         assertThat(group.readAll(ref(second))).containsExactly("before", "after");
@@ -76,15 +81,15 @@ class ReconfigureTest {
     void switchingToOsPolicyStopsWaitingForFsync() {
         LeaderObserved first = group.awaitLeader(0);
         group.reconfigure(FlushPolicy.COMMIT, Retention.FOREVER, NO_DEDUP);
-        awaitTold();
+        awaitProcessed();
         assertThat(group.produce(ref(first), "forced")).isInstanceOf(Produced.class);
         group.reconfigure(FlushPolicy.OS, Retention.FOREVER, NO_DEDUP);
-        awaitTold();
-        disk.hangForces();
+        awaitProcessed();
+        disk.hangFsyncs();
         try {
             assertThat(group.produce(ref(first), "written")).isInstanceOf(Produced.class);
         } finally {
-            disk.goOn();
+            disk.resume();
         }
         LeaderObserved second = afterPowerLoss(first);
         assertThat(group.readAll(ref(second))).containsExactly("forced");
@@ -98,20 +103,20 @@ class ReconfigureTest {
         }
         Retention little = new Retention(Retention.UNLIMITED, 4_000);
         group.reconfigure(FlushPolicy.OS, little, NO_DEDUP);
-        awaitTrimmedAt(0);
+        awaitLogStartAbove(0);
         long start = group.status(1).logStartOffset();
 
         group.reconfigure(FlushPolicy.OS, Retention.FOREVER, NO_DEDUP);
-        awaitTold();
+        awaitProcessed();
         for (int i = 0; i < 10; i++) {
             group.produce(leader, "x".repeat(2_000));
         }
-        publishRound();
+        triggerRetention();
         // The retention check was in the same mailbox ahead of this request.
         assertThat(group.status(1).logStartOffset()).isEqualTo(start);
 
         group.reconfigure(FlushPolicy.OS, little, NO_DEDUP);
-        awaitTrimmedAt(start);
+        awaitLogStartAbove(start);
     }
 
     /** The broker may have had stale settings when the leader's first message started the replica. */
@@ -122,19 +127,19 @@ class ReconfigureTest {
             group.produce(leader, "x".repeat(2_000));
         }
         group.changeAndOpen(new Retention(Retention.UNLIMITED, 4_000));
-        awaitTrimmedAt(0);
+        awaitLogStartAbove(0);
     }
 
-    private void awaitTrimmedAt(long before) {
+    private void awaitLogStartAbove(long before) {
         TestProbe<Void> probe = KIT.createTestProbe();
-        probe.awaitAssert(ReplicaGroup.PATIENCE, () -> {
-            publishRound();
+        probe.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            triggerRetention();
             assertThat(group.status(1).logStartOffset()).isGreaterThan(before);
             return null;
         });
     }
 
-    private static void publishRound() {
+    private static void triggerRetention() {
         KIT.system().eventStream().tell(new EventStream.Publish<>(new PartitionControl.ApplyRetention(1)));
     }
 
@@ -149,8 +154,8 @@ class ReconfigureTest {
                 .isEqualTo(1);
         Produced again = (Produced) group.produce(ref(second), "b");
         assertThat(again.duplicates()).containsExactly(new DuplicateRecord(0, 2));
-        Produced numbered = (Produced) group.produceAs(ref(second), 7, 0, 0, "a");
-        assertThat(numbered.repeated()).isTrue();
+        Produced idempotent = (Produced) group.produceAs(ref(second), 7, 0, 0, "a");
+        assertThat(idempotent.repeated()).isTrue();
 
         group.reconfigure(FlushPolicy.OS, Retention.FOREVER, NO_DEDUP);
         LeaderObserved third = group.awaitLeader(second.term());

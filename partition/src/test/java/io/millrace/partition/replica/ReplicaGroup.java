@@ -1,5 +1,25 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.runtime.ReassignmentThrottle;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.ElectionLimiter;
+import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.metrics.LedPartitions;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
@@ -8,14 +28,14 @@ import akka.persistence.testkit.PersistenceTestKitPlugin;
 import akka.persistence.testkit.PersistenceTestKitSnapshotPlugin;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.partition.link.Links;
-import io.millrace.partition.log.CacheSpace;
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.log.Retention;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.raft.RaftStatus;
-import io.millrace.partition.state.DedupBounds;
+import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.producer.DedupBounds;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.RecordBatch;
@@ -37,23 +57,23 @@ import java.util.function.IntFunction;
  * A test fixture that runs the replicas of one partition in one actor system, with real actors and files and a network
  * that can be partitioned.
  */
-final class ReplicaGroup implements AutoCloseable {
-    static final Config CONFIG = ConfigFactory.parseString(
+public final class ReplicaGroup implements AutoCloseable {
+    public static final Config CONFIG = ConfigFactory.parseString(
                     "akka.actor.provider = local\nakka.loglevel = INFO\nakka.stdout-loglevel = OFF")
             .withFallback(PersistenceTestKitPlugin.config())
             .withFallback(PersistenceTestKitSnapshotPlugin.config())
             .withFallback(ConfigFactory.load());
 
     /** Timeouts long enough to keep the leader stable on a busy machine. */
-    static final RaftSettings PATIENT_RAFT = new RaftSettings(50, 1_500, 3_000, 5, 1 << 20, 8 << 20, 64);
+    public static final RaftSettings STABLE_RAFT = new RaftSettings(50, 1_500, 3_000, 5, 1 << 20, 8 << 20, 64);
 
-    static final Duration PATIENCE = Duration.ofSeconds(20);
+    public static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private final ActorTestKit kit;
     private final IntFunction<Disk> disks;
     private final RaftSettings raft;
     private final OpenLogs openLogs = new OpenLogs();
-    private final LedPartitions led = new LedPartitions();
+    private final LedPartitions ledPartitions = new LedPartitions();
     private final long topicId;
     /** Read by each replica for the settings that can change at runtime. */
     volatile PartitionSettings settings;
@@ -63,7 +83,7 @@ final class ReplicaGroup implements AutoCloseable {
     private volatile FlushPolicy flush;
     private volatile Retention retention;
     /** The number of replicas in addition to the bootstrap brokers. */
-    volatile int joined;
+    volatile int addedReplicas;
 
     private volatile int minInSync = 1;
     private volatile Optional<DedupBounds> dedup;
@@ -72,26 +92,26 @@ final class ReplicaGroup implements AutoCloseable {
 
     private final List<Integer> brokers;
     private final Map<Integer, ActorRef<ReplicaMessage>> running = new ConcurrentHashMap<>();
-    private final Set<Integer> cutOff = ConcurrentHashMap.newKeySet();
+    private final Set<Integer> isolated = ConcurrentHashMap.newKeySet();
     private final TestProbe<LeaderObserved> observer;
     /** Shared by all brokers. A change affects only replicas started afterwards. */
-    MoveThrottle throttle = new MoveThrottle(() -> MoveThrottle.UNLIMITED);
+    ReassignmentThrottle throttle = new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED);
 
     ReplicaMetrics metrics = ReplicaMetrics.NONE;
     private long requestId;
 
-    ReplicaGroup(ActorTestKit kit, Path directory, long topicId, PartitionSettings settings, Integer... brokers) {
+    public ReplicaGroup(ActorTestKit kit, Path directory, long topicId, PartitionSettings settings, Integer... brokers) {
         this(
                 kit,
                 broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
-                PATIENT_RAFT,
+                STABLE_RAFT,
                 topicId,
                 settings,
                 brokers);
     }
 
     /** @param disks returns each broker's disk, which must be the same after a restart */
-    ReplicaGroup(
+    public ReplicaGroup(
             ActorTestKit kit,
             IntFunction<Disk> disks,
             RaftSettings raft,
@@ -101,7 +121,7 @@ final class ReplicaGroup implements AutoCloseable {
         this(kit, disks, raft, topicId, settings, LogSettings.DEFAULT, brokers);
     }
 
-    ReplicaGroup(
+    public ReplicaGroup(
             ActorTestKit kit,
             IntFunction<Disk> disks,
             RaftSettings raft,
@@ -152,7 +172,7 @@ final class ReplicaGroup implements AutoCloseable {
         }
     }
 
-    ReplicaId id(int broker) {
+    public ReplicaId id(int broker) {
         return new ReplicaId("orders", topicId, 0, broker);
     }
 
@@ -175,18 +195,18 @@ final class ReplicaGroup implements AutoCloseable {
         reconfigure(flush, retention, dedup);
     }
 
-    void start(int broker) {
+    public void start(int broker) {
         ReplicaContext context = new ReplicaContext(
                 disks.apply(broker),
                 openLogs,
-                led,
+                ledPartitions,
                 raft,
                 logSettings,
-                new CacheSpace(new CacheSpace.Limits(1 << 20, 1 << 20)),
+                new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
                 new Network(broker),
-                Links.NONE,
-                new BrokerWatch(),
-                new Campaigns(),
+                PeerTransport.NONE,
+                new BrokerReachabilityWatcher(),
+                new ElectionLimiter(),
                 throttle,
                 metrics,
                 () -> "",
@@ -202,7 +222,7 @@ final class ReplicaGroup implements AutoCloseable {
                                 (int) brokers.stream()
                                                 .filter(other -> other != broker)
                                                 .count()
-                                        + joined,
+                                        + addedReplicas,
                                 flush,
                                 retention,
                                 minInSync,
@@ -213,35 +233,35 @@ final class ReplicaGroup implements AutoCloseable {
     }
 
     /** Sends a reassignment to all running replicas. */
-    void relocate(long index, Set<Integer> target, ActorRef<PartitionControl.Reassigned> replyTo) {
+    void reassign(long index, Set<Integer> target, ActorRef<PartitionControl.Reassigned> replyTo) {
         running.values().forEach(replica -> replica.tell(new PartitionControl.Reassign(index, target, replyTo)));
     }
 
-    void stop(int broker) {
+    public void stop(int broker) {
         ActorRef<ReplicaMessage> stopped = Objects.requireNonNull(running.remove(broker));
-        kit.stop(stopped, PATIENCE);
+        kit.stop(stopped, TIMEOUT);
     }
 
     /** Isolates a broker from all others in both directions. */
-    void cutOff(int broker) {
-        cutOff.add(broker);
+    public void isolate(int broker) {
+        isolated.add(broker);
     }
 
     void reconnect(int broker) {
-        cutOff.remove(broker);
+        isolated.remove(broker);
     }
 
     /** Returns the open logs of all brokers. */
-    OpenLogs openLogs() {
+    public OpenLogs openLogs() {
         return openLogs;
     }
 
     /** Returns the partitions led by any broker. */
-    LedPartitions led() {
-        return led;
+    public LedPartitions ledPartitions() {
+        return ledPartitions;
     }
 
-    ActorRef<ReplicaMessage> replica(int broker) {
+    public ActorRef<ReplicaMessage> replica(int broker) {
         return Objects.requireNonNull(running.get(broker));
     }
 
@@ -258,7 +278,7 @@ final class ReplicaGroup implements AutoCloseable {
     RaftStatus raftStatus(int broker) {
         TestProbe<RaftStatus> probe = kit.createTestProbe();
         raft(broker).tell(new RaftCommand.GetStatus(probe.getRef()));
-        return probe.receiveMessage(PATIENCE);
+        return probe.receiveMessage(TIMEOUT);
     }
 
     TestProbe<LeaderObserved> observer() {
@@ -266,9 +286,9 @@ final class ReplicaGroup implements AutoCloseable {
     }
 
     /** Waits for a ready leader in a term after {@code afterTerm}. */
-    LeaderObserved awaitLeader(long afterTerm) {
+    public LeaderObserved awaitLeader(long afterTerm) {
         List<LeaderObserved> found = new ArrayList<>();
-        observer.fishForMessage(PATIENCE, seen -> {
+        observer.fishForMessage(TIMEOUT, seen -> {
             if (seen.leaderRef().isPresent() && seen.term() > afterTerm) {
                 found.add(seen);
                 return akka.actor.testkit.typed.javadsl.FishingOutcomes.complete();
@@ -278,16 +298,16 @@ final class ReplicaGroup implements AutoCloseable {
         return found.get(0);
     }
 
-    PartitionReply produce(ActorRef<? super PartitionCommand> to, String... values) {
+    public PartitionReply produce(ActorRef<? super PartitionCommand> to, String... values) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         to.tell(new PartitionCommand.Produce(++requestId, batch(values), values.length, probe.getRef()));
-        return probe.receiveMessage(PATIENCE);
+        return probe.receiveMessage(TIMEOUT);
     }
 
-    PartitionReply produce(ActorRef<? super PartitionCommand> to, int recordCount, Payload batches) {
+    public PartitionReply produce(ActorRef<? super PartitionCommand> to, int recordCount, Payload batches) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         to.tell(new PartitionCommand.Produce(++requestId, batches, recordCount, probe.getRef()));
-        return probe.receiveMessage(PATIENCE);
+        return probe.receiveMessage(TIMEOUT);
     }
 
     /** Sends or retries a batch of an idempotent producer. */
@@ -296,23 +316,23 @@ final class ReplicaGroup implements AutoCloseable {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         to.tell(new PartitionCommand.Produce(
                 ++requestId, batchOf(producerId, epoch, baseSequence, values), values.length, probe.getRef()));
-        return probe.receiveMessage(PATIENCE);
+        return probe.receiveMessage(TIMEOUT);
     }
 
-    PartitionReply fetch(ActorRef<? super PartitionCommand> from, long offset, int maxBytes, long maxWaitMillis) {
+    public PartitionReply fetch(ActorRef<? super PartitionCommand> from, long offset, int maxBytes, long maxWaitMillis) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         from.tell(new PartitionCommand.Fetch(++requestId, offset, maxBytes, 1, maxWaitMillis, probe.getRef()));
-        return probe.receiveMessage(PATIENCE);
+        return probe.receiveMessage(TIMEOUT);
     }
 
-    PartitionStatus status(int broker) {
+    public PartitionStatus status(int broker) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         replica(broker).tell(new PartitionCommand.GetStatus(++requestId, probe.getRef()));
-        return ((PartitionReply.Status) probe.receiveMessage(PATIENCE)).status();
+        return ((PartitionReply.Status) probe.receiveMessage(TIMEOUT)).status();
     }
 
     /** Reads all records, using as many fetches as needed. */
-    List<String> readAll(ActorRef<? super PartitionCommand> from) {
+    public List<String> readAll(ActorRef<? super PartitionCommand> from) {
         return readAll(from, 0);
     }
 
@@ -333,7 +353,7 @@ final class ReplicaGroup implements AutoCloseable {
         }
     }
 
-    static List<StoredRecord> records(LogSlice slice) {
+    public static List<StoredRecord> records(LogSlice slice) {
         List<StoredRecord> records = new ArrayList<>();
         for (RecordBatch batch : slice.batches()) {
             batch.validateRecords();
@@ -342,12 +362,12 @@ final class ReplicaGroup implements AutoCloseable {
         return records;
     }
 
-    static Payload batch(String... values) {
+    public static Payload batch(String... values) {
         return built(builder(values));
     }
 
     /** Builds a batch of an idempotent producer. */
-    static Payload batchOf(long producerId, int epoch, int baseSequence, String... values) {
+    public static Payload batchOf(long producerId, int epoch, int baseSequence, String... values) {
         return built(builder(values).producer(producerId, (short) epoch, baseSequence));
     }
 
@@ -378,7 +398,7 @@ final class ReplicaGroup implements AutoCloseable {
         }
 
         @Override
-        public boolean tell(ReplicaId to, ReplicaMessage message) {
+        public boolean send(ReplicaId to, ReplicaMessage message) {
             ActorRef<ReplicaMessage> ref = running.get(to.brokerId());
             if (ref == null || !isReachable(to.brokerId())) {
                 return false;
@@ -389,7 +409,7 @@ final class ReplicaGroup implements AutoCloseable {
 
         @Override
         public boolean isReachable(int broker) {
-            return !cutOff.contains(from) && !cutOff.contains(broker);
+            return !isolated.contains(from) && !isolated.contains(broker);
         }
     }
 }

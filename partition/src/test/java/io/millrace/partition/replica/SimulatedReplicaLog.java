@@ -1,15 +1,21 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.log.CacheSpace;
-import io.millrace.partition.log.OffsetReader;
-import io.millrace.partition.log.SegmentSummary;
-import io.millrace.partition.log.SegmentedLog;
-import io.millrace.partition.raft.Configuration;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.LogPosition;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.raft.Snapshot;
-import io.millrace.partition.raft.StateMachine;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.raft.log.cache.ValidatedSliceCache;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.log.cache.ReadAheadCache;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.log.cache.CachedLog;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.snapshot.StateMachine;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -22,39 +28,39 @@ public final class SimulatedReplicaLog implements ReplicaLog {
 
     /** @param blocking runs file reads one at a time, at moments that it chooses */
     public SimulatedReplicaLog(
-            SegmentedLog log, OffsetReader offsets, int cacheBytesMax, long behindBytes, Executor blocking) {
+            SegmentedLog log, OffsetReader offsets, int cacheBytesMax, long unflushedBytesMax, Executor blocking) {
         this.blocking = blocking;
-        CacheSpace cache = new CacheSpace(new CacheSpace.Limits(cacheBytesMax, cacheBytesMax));
+        CacheBudget cache = new CacheBudget(new CacheBudget.Limits(cacheBytesMax, cacheBytesMax));
         this.log = new CachedLog(
-                log, offsets, cache, behindBytes, blocking, new ReadAhead(2), new CheckedSlices(2), () -> 0);
+                log, offsets, cache, unflushedBytesMax, blocking, new ReadAheadCache(2), new ValidatedSliceCache(2), () -> 0);
     }
 
-    public void appended(List<Entry> entries) {
-        log.appended(entries);
+    public void onAppended(List<Entry> entries) {
+        log.onAppended(entries);
     }
 
-    public void truncatedFrom(long index) {
-        log.truncatedFrom(index);
+    public void onTruncated(long index) {
+        log.onTruncated(index);
     }
 
-    public void restartedAfter(Snapshot snapshot) {
-        log.restartedAfter(snapshot);
+    public void onSnapshotInstalled(Snapshot snapshot) {
+        log.onSnapshotInstalled(snapshot);
     }
 
-    public LogPosition trimmableTo(long index) {
-        return log.trimmableTo(index);
+    public LogPosition prefixTruncationPoint(long index) {
+        return log.prefixTruncationPoint(index);
     }
 
-    public CompletionStage<Snapshot> fold(LogPosition position, Configuration founding, StateMachine stateMachine) {
-        return log.fold(position, founding, stateMachine, blocking);
+    public CompletionStage<Snapshot> buildSnapshot(LogPosition position, Configuration bootstrapConfiguration, StateMachine stateMachine) {
+        return log.buildSnapshot(position, bootstrapConfiguration, stateMachine, blocking);
     }
 
     public CompletionStage<Payload> encodedSnapshot(LogPosition position) {
         return log.encodedSnapshot(position);
     }
 
-    public void forced(long index) {
-        log.forced(index);
+    public void onFlushed(long index) {
+        log.onFlushed(index);
     }
 
     /** Returns the slice that a fetch would get. */
@@ -63,7 +69,7 @@ public final class SimulatedReplicaLog implements ReplicaLog {
     }
 
     @Override
-    public CompletionStage<Optional<TimedOffset>> findTimestamp(long timestampMillis, long toIndex) {
+    public CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex) {
         return log.findTimestamp(timestampMillis, toIndex);
     }
 

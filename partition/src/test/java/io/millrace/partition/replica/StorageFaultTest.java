@@ -1,13 +1,20 @@
 package io.millrace.partition.replica;
 
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.hosting.Scrubber;
 import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.replica.PartitionReply.Produced;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -27,7 +34,7 @@ import org.slf4j.event.Level;
 class StorageFaultTest {
     private static final ActorTestKit KIT = ActorTestKit.create("faults", ReplicaGroup.CONFIG);
     /** Short election timeouts, for the test that waits for a leadership transfer. */
-    private static final RaftSettings IMPATIENT_RAFT = new RaftSettings(20, 100, 200, 5, 1 << 20, 8 << 20, 64);
+    private static final RaftSettings FAST_RAFT = new RaftSettings(20, 100, 200, 5, 1 << 20, 8 << 20, 64);
 
     /** A position inside the first record: after the segment header, the no-op frame and the next frame's header. */
     private static final int IN_FIRST_RECORD = 64 + 41 + 41 + 30;
@@ -38,7 +45,7 @@ class StorageFaultTest {
     private final ReplicaGroup group = new ReplicaGroup(
             KIT,
             broker -> disks.computeIfAbsent(broker, b -> new TestDisk()),
-            ReplicaGroup.PATIENT_RAFT,
+            ReplicaGroup.STABLE_RAFT,
             ++lastTopicId,
             PartitionSettings.DEFAULT,
             1,
@@ -74,7 +81,7 @@ class StorageFaultTest {
     }
 
     private void await(Runnable assertion) {
-        KIT.createTestProbe().awaitAssert(ReplicaGroup.PATIENCE, () -> {
+        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
             assertion.run();
             return null;
         });
@@ -100,7 +107,7 @@ class StorageFaultTest {
     }
 
     /** Expects exactly one matching log event from this test's actor system, ignoring concurrent tests. */
-    private static LoggingTestKit ours(LoggingTestKit expected) {
+    private static LoggingTestKit onceInThisSystem(LoggingTestKit expected) {
         return expected.withOccurrences(1)
                 .withCustom(event -> KIT.system().name().equals(event.getMdc().get("sourceActorSystem")));
     }
@@ -108,8 +115,8 @@ class StorageFaultTest {
     @Test
     void leaderWithAFailedFsyncStopsLogsOneErrorAndIsReplaced() {
         produceSome();
-        ours(LoggingTestKit.empty().withLogLevel(Level.ERROR)).expect(KIT.system(), () -> {
-            disk(leader).storage.failForceAfter(0);
+        onceInThisSystem(LoggingTestKit.empty().withLogLevel(Level.ERROR)).expect(KIT.system(), () -> {
+            disk(leader).storage.failFlushAfter(0);
             group.produce(
                     // any outcome is valid: the followers may have committed the record before the disk failed
                     ref(first), "c");
@@ -132,11 +139,11 @@ class StorageFaultTest {
         produceSome();
         awaitFailed(follower, "cannot write to the log: Input/output error");
         int writes = disk(follower).storage.writes();
-        int forces = disk(follower).storage.forces();
+        int fsyncs = disk(follower).storage.flushes();
         produceSome();
         awaitFailed(follower, "cannot write to the log");
         assertThat(disk(follower).storage.writes()).isEqualTo(writes);
-        assertThat(disk(follower).storage.forces()).isEqualTo(forces);
+        assertThat(disk(follower).storage.flushes()).isEqualTo(fsyncs);
 
         group.stop(follower);
         group.start(follower);
@@ -156,7 +163,7 @@ class StorageFaultTest {
         awaitFailed(follower, "No space left on device");
         assertThat(group.produce(group.replica(follower), "c")).isInstanceOf(PartitionReply.DiskFull.class);
         disk(follower).storage.limitTo(Long.MAX_VALUE);
-        ours(LoggingTestKit.info("Reopening")).expect(KIT.system(), () -> {
+        onceInThisSystem(LoggingTestKit.info("Reopening")).expect(KIT.system(), () -> {
             assertThat(group.status(follower).state())
                     .as("until the reserve is restored")
                     .isEqualTo("FAILED");
@@ -229,7 +236,7 @@ class StorageFaultTest {
         assertThat(group.status(follower).term()).isEqualTo(first.term());
     }
 
-    private void flipSomethingInTheFirstRecordOf(int broker) {
+    private void corruptFirstRecord(int broker) {
         disk(broker).storage.flipBit(firstSegmentOf(broker), IN_FIRST_RECORD, 3);
     }
 
@@ -241,20 +248,20 @@ class StorageFaultTest {
     }
 
     /** Waits until the replica has been rebuilt exactly once and has caught up. */
-    private void awaitRebuilt(int broker, int leading) {
+    private void awaitRebuilt(int broker, int leaderId) {
         await(() -> {
-            assertThat(disk(broker).setAsides()).isEqualTo(1);
+            assertThat(disk(broker).quarantineCount()).isEqualTo(1);
             PartitionStatus status = group.status(broker);
             assertThat(status.state()).isEqualTo("RUNNING");
             assertThat(status.damage()).isNull();
-            assertThat(status.durableIndex()).isEqualTo(group.status(leading).lastIndex());
-            assertThat(group.status(leading).peers()).anyMatch(peer -> peer.brokerId() == broker && peer.voter());
+            assertThat(status.durableIndex()).isEqualTo(group.status(leaderId).lastIndex());
+            assertThat(group.status(leaderId).peers()).anyMatch(peer -> peer.brokerId() == broker && peer.voter());
         });
     }
 
-    private void scrubWhile(Runnable what) {
+    private void scrubWhile(Runnable action) {
         var scrubber = KIT.spawn(Scrubber.create(group.openLogs(), 1 << 30, Duration.ofMillis(10)));
-        what.run();
+        action.run();
         KIT.stop(scrubber);
     }
 
@@ -262,8 +269,8 @@ class StorageFaultTest {
     void corruptionFoundByTheScrubberTriggersARebuild() {
         produceSome();
         awaitCaughtUp(follower);
-        flipSomethingInTheFirstRecordOf(follower);
-        ours(LoggingTestKit.error("the checksum of the frame does not hold")).expect(KIT.system(), () -> {
+        corruptFirstRecord(follower);
+        onceInThisSystem(LoggingTestKit.error("the checksum of the frame does not hold")).expect(KIT.system(), () -> {
             scrubWhile(() -> awaitRebuilt(follower, leader));
             return null;
         });
@@ -282,8 +289,8 @@ class StorageFaultTest {
         produceSome();
         awaitCaughtUp(follower);
         awaitCaughtUp(other);
-        flipSomethingInTheFirstRecordOf(follower);
-        flipSomethingInTheFirstRecordOf(other);
+        corruptFirstRecord(follower);
+        corruptFirstRecord(other);
         scrubWhile(() -> {
             for (int i = 0; i < 50; i++) {
                 produceSome();
@@ -300,16 +307,16 @@ class StorageFaultTest {
         int other = 6 - leader - follower;
         produceSome();
         awaitCaughtUp(follower);
-        group.cutOff(other);
+        group.isolate(other);
         await(() -> assertThat(group.status(leader).peers())
                 .anyMatch(peer -> peer.brokerId() == other
-                        && peer.responseWaitMillis() > ReplicaGroup.PATIENT_RAFT.electionTimeoutMillisMin()));
-        flipSomethingInTheFirstRecordOf(follower);
+                        && peer.responseWaitMillis() > ReplicaGroup.STABLE_RAFT.electionTimeoutMillisMin()));
+        corruptFirstRecord(follower);
         scrubWhile(() -> await(() -> assertThat(group.status(follower).damage()).contains("entry 2")));
         for (int i = 0; i < 20; i++) {
             produceSome();
         }
-        assertThat(disk(follower).setAsides()).isZero();
+        assertThat(disk(follower).quarantineCount()).isZero();
         group.reconnect(other);
         awaitRebuilt(follower, leader);
     }
@@ -326,15 +333,15 @@ class StorageFaultTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void fetchOfACorruptedRecordFailsAndLeadershipIsTransferred(boolean diskSaysSo) {
+    void fetchOfACorruptedRecordFailsAndLeadershipIsTransferred(boolean withIoError) {
         produceSome();
         assertThat(group.produce(ref(first), "x".repeat(900_000))).isInstanceOf(Produced.class);
         assertThat(group.produce(ref(first), "y".repeat(900_000)))
                 .isInstanceOf(Produced.class); // evicts the first record from the cache
-        if (diskSaysSo) {
+        if (withIoError) {
             disk(leader).storage.makeUnreadable(firstSegmentOf(leader), IN_FIRST_RECORD);
         } else {
-            flipSomethingInTheFirstRecordOf(leader);
+            corruptFirstRecord(leader);
         }
         await(() -> assertThat(group.fetch(ref(first), 0, 100, 0)).isInstanceOf(PartitionReply.ReplicaFailed.class));
         LeaderObserved second = group.awaitLeader(first.term());
@@ -345,24 +352,24 @@ class StorageFaultTest {
 
     @Test
     void leaderWithLowDiskSpaceTransfersToABrokerWithFreeSpace() {
-        Map<Integer, TestDisk> theirs = new ConcurrentHashMap<>();
-        try (ReplicaGroup impatient = new ReplicaGroup(
+        Map<Integer, TestDisk> fastDisks = new ConcurrentHashMap<>();
+        try (ReplicaGroup fastGroup = new ReplicaGroup(
                 KIT,
-                broker -> theirs.computeIfAbsent(broker, b -> new TestDisk()),
-                IMPATIENT_RAFT,
+                broker -> fastDisks.computeIfAbsent(broker, b -> new TestDisk()),
+                FAST_RAFT,
                 ++lastTopicId,
                 PartitionSettings.DEFAULT,
                 1,
                 2,
                 3)) {
-            LeaderObserved full = impatient.awaitLeader(0);
-            int withRoom = full.replica().brokerId() % 3 + 1;
-            theirs.forEach((broker, disk) -> disk.space(broker == withRoom ? DiskSpace.NORMAL : DiskSpace.LOW));
+            LeaderObserved full = fastGroup.awaitLeader(0);
+            int brokerWithSpace = full.replica().brokerId() % 3 + 1;
+            fastDisks.forEach((broker, disk) -> disk.space(broker == brokerWithSpace ? DiskSpace.NORMAL : DiskSpace.LOW));
             await(() -> {
-                IntStream.rangeClosed(1, 3).filter(broker -> broker != withRoom).forEach(broker -> assertThat(
-                                impatient.produce(impatient.replica(broker), "a"))
+                IntStream.rangeClosed(1, 3).filter(broker -> broker != brokerWithSpace).forEach(broker -> assertThat(
+                                fastGroup.produce(fastGroup.replica(broker), "a"))
                         .isNotInstanceOf(Produced.class));
-                assertThat(impatient.produce(impatient.replica(withRoom), "b")).isInstanceOf(Produced.class);
+                assertThat(fastGroup.produce(fastGroup.replica(brokerWithSpace), "b")).isInstanceOf(Produced.class);
             });
         }
     }
@@ -377,11 +384,11 @@ class StorageFaultTest {
             for (int i = 0; i < 200; i++) {
                 produceSome();
             }
-            await(() -> assertThat(slow.waiting()).isPositive());
+            await(() -> assertThat(slow.blockedOperations()).isPositive());
             assertThat(group.status(follower).durableIndex())
                     .isLessThan(group.status(leader).commitIndex());
         } finally {
-            slow.goOn();
+            slow.resume();
         }
         awaitCaughtUp(follower);
         assertThat(group.status(leader).term()).isEqualTo(first.term());

@@ -1,8 +1,11 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.log.SimulatedStorage;
-import io.millrace.partition.log.Storage;
-import io.millrace.partition.log.StorageFile;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.SimulatedStorage;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -10,59 +13,59 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /** A disk for a broker with one replica. It supports the faults of {@link SimulatedStorage} and can also hang. */
-final class TestDisk implements Disk {
-    final SimulatedStorage storage = new SimulatedStorage();
+public final class TestDisk implements Disk {
+    public final SimulatedStorage storage = new SimulatedStorage();
     private final ReentrantReadWriteLock hanging = new ReentrantReadWriteLock();
-    private volatile boolean onlyForces;
+    private volatile boolean onlyFsyncs;
     private volatile boolean readsToo;
-    private final AtomicInteger setAsides = new AtomicInteger();
+    private final AtomicInteger quarantineCount = new AtomicInteger();
     private volatile DiskSpace space = DiskSpace.NORMAL;
 
     void space(DiskSpace now) {
         space = now;
     }
 
-    /** Blocks all modifications, but not reads, until the same thread calls {@link #goOn()}. */
-    void hang() {
-        onlyForces = false;
+    /** Blocks all modifications, but not reads, until the same thread calls {@link #resume()}. */
+    public void hang() {
+        onlyFsyncs = false;
         hanging.writeLock().lock();
     }
 
     /** Blocks only fsyncs. */
-    void hangForces() {
-        onlyForces = true;
+    public void hangFsyncs() {
+        onlyFsyncs = true;
         hanging.writeLock().lock();
     }
 
     /** Blocks reads and fsyncs. */
     void hangReads() {
         readsToo = true;
-        onlyForces = true;
+        onlyFsyncs = true;
         hanging.writeLock().lock();
     }
 
-    void goOn() {
+    public void resume() {
         readsToo = false;
         hanging.writeLock().unlock();
     }
 
     /** Returns the number of blocked operations. */
-    int waiting() {
+    public int blockedOperations() {
         return hanging.getQueueLength();
     }
 
     @Override
     public Storage storageOf(ReplicaId replica) {
-        return new Hanging();
+        return new HangingStorage();
     }
 
     @Override
-    public void setAside(ReplicaId replica) throws IOException {
+    public void quarantine(ReplicaId replica) throws IOException {
         for (String name : storage.list()) {
             storage.delete(name);
         }
         storage.syncDirectory();
-        setAsides.incrementAndGet();
+        quarantineCount.incrementAndGet();
     }
 
     @Override
@@ -73,8 +76,8 @@ final class TestDisk implements Disk {
     }
 
     /** Returns the number of logs that were quarantined. This disk deletes them. */
-    int setAsides() {
-        return setAsides.get();
+    int quarantineCount() {
+        return quarantineCount.get();
     }
 
     @Override
@@ -87,7 +90,7 @@ final class TestDisk implements Disk {
     }
 
     private void change(Operation operation) throws IOException {
-        if (onlyForces) {
+        if (onlyFsyncs) {
             operation.run();
         } else {
             waitAndRun(operation);
@@ -103,7 +106,7 @@ final class TestDisk implements Disk {
         }
     }
 
-    private final class Hanging implements Storage {
+    private final class HangingStorage implements Storage {
         @Override
         public List<String> list() {
             return storage.list();
@@ -163,8 +166,8 @@ final class TestDisk implements Disk {
         }
 
         @Override
-        public void force() throws IOException {
-            waitAndRun(file::force);
+        public void flush() throws IOException {
+            waitAndRun(file::flush);
         }
 
         @Override

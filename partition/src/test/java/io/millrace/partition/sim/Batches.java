@@ -1,6 +1,6 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Payload;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;

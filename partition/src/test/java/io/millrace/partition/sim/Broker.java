@@ -1,6 +1,6 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -12,27 +12,27 @@ import org.jspecify.annotations.Nullable;
  * A simulated broker: a machine and a process that host members of several groups. They all crash, pause and lose their
  * disk together.
  */
-final class Broker<P extends SimulatedBrokers.Software> extends Machine {
+final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
     private static final long TICK_MICROS_MAX = 100_000;
 
     final NodeId id;
-    private final Site site;
-    private final SimulatedBrokers<P> all;
+    private final Environment environment;
+    private final SimulatedBrokers<P> cluster;
     private final SplittableRandom random;
     /** The members that the process has started and not deleted. */
-    private final Set<Member> members = new LinkedHashSet<>();
+    private final Set<SimulatedMember> members = new LinkedHashSet<>();
 
     private @Nullable P process;
     private boolean paused;
-    private int lives;
+    private int startCount;
     private long startedMicros;
     private int disksLost;
 
-    Broker(NodeId id, Site site, SimulatedBrokers<P> all, SplittableRandom random) {
-        super(site.timeline);
+    Broker(NodeId id, Environment environment, SimulatedBrokers<P> cluster, SplittableRandom random) {
+        super(environment.timeline);
         this.id = id;
-        this.site = site;
-        this.all = all;
+        this.environment = environment;
+        this.cluster = cluster;
         this.random = random;
     }
 
@@ -55,91 +55,91 @@ final class Broker<P extends SimulatedBrokers.Software> extends Machine {
 
     void start() {
         if (process == null) {
-            startedMicros = site.timeline.nowMicros();
-            site.trace.lane(id, Trace.Lane.UP);
-            site.note("broker " + id + " starts");
-            lives++;
-            P started = all.processOn(id.value());
+            startedMicros = environment.timeline.nowMicros();
+            environment.trace.lane(id, Trace.Lane.UP);
+            environment.note("broker " + id + " starts");
+            startCount++;
+            P started = cluster.processOn(id.value());
             process = started;
-            tickLater(lives);
+            tickLater(startCount);
         }
     }
 
-    private void tickLater(int life) {
-        site.timeline.after(1_000 + random.nextLong(TICK_MICROS_MAX), () -> {
+    private void tickLater(int run) {
+        environment.timeline.after(1_000 + random.nextLong(TICK_MICROS_MAX), () -> {
             P running = process;
-            if (running != null && life == lives) {
+            if (running != null && run == startCount) {
                 if (!paused) {
                     running.tick();
                 }
-                tickLater(life);
+                tickLater(run);
             }
         });
     }
 
-    void run(Member member) {
+    void run(SimulatedMember member) {
         members.add(member);
         member.start();
     }
 
-    void delete(Member member) {
+    void delete(SimulatedMember member) {
         members.remove(member);
         member.delete();
     }
 
-    boolean runs(Member member) {
+    boolean runs(SimulatedMember member) {
         return members.contains(member);
     }
 
     @Override
-    boolean mayStart(Member member) {
+    boolean mayStart(SimulatedMember member) {
         return !paused && members.contains(member);
     }
 
     @Override
-    void crash(Member member, boolean power) {
-        end(power);
+    void crash(SimulatedMember member, boolean powerLoss) {
+        crashProcess(powerLoss);
     }
 
     @Override
     void powerLost() {
-        end(true);
+        crashProcess(true);
     }
 
     /** Crashes the process and schedules its restart. */
-    void end(boolean power) {
+    void crashProcess(boolean powerLoss) {
         if (process == null) {
             return;
         }
         process = null;
         paused = false;
-        site.trace.lane(id, Trace.Lane.DOWN);
-        site.note("broker " + id + (power ? " loses power" : " is killed"));
-        List<Member> running = List.copyOf(members);
+        environment.trace.lane(id, Trace.Lane.DOWN);
+        environment.note("broker " + id + (powerLoss ? " loses power" : " is killed"));
+        List<SimulatedMember> running = List.copyOf(members);
         members.clear();
-        running.forEach(member -> member.stop(power));
-        clock.stand(false);
-        site.timeline.after(all.downMicros(random), this::start);
+        running.forEach(member -> member.stop(powerLoss));
+        clock.setFrozen(false);
+        environment.timeline.after(cluster.downMicros(random), this::start);
     }
 
     /** Crashes the broker and wipes its disk. */
     void loseDisk() {
-        end(true);
+        crashProcess(true);
         disksLost++;
-        site.note("broker " + id + " loses its disk");
-        all.membersOn(id).forEach(Member::loseWholeDisk);
+        environment.note("broker " + id + " loses its disk");
+        cluster.membersOn(id).forEach(SimulatedMember::loseWholeDisk);
     }
 
-    void pause(long micros, boolean clockToo) {
+    void pause(long micros, boolean freezeClock) {
         if (isResponsive()) {
             paused = true;
-            int life = lives;
-            site.trace.lane(id, Trace.Lane.PAUSED);
-            site.note("broker " + id + " pauses for " + micros / 1_000 + " ms");
-            clock.stand(clockToo);
-            running().forEach(shell -> shell.pause(micros, clockToo));
-            site.timeline.after(micros, () -> {
-                if (life == lives) {
+            int run = startCount;
+            environment.trace.lane(id, Trace.Lane.PAUSED);
+            environment.note("broker " + id + " pauses for " + micros / 1_000 + " ms");
+            clock.setFrozen(freezeClock);
+            running().forEach(shell -> shell.pause(micros, freezeClock));
+            environment.timeline.after(micros, () -> {
+                if (run == startCount) {
                     resume();
                 }
             });
@@ -149,14 +149,14 @@ final class Broker<P extends SimulatedBrokers.Software> extends Machine {
     void resume() {
         if (paused) {
             paused = false;
-            site.trace.lane(id, Trace.Lane.UP);
-            clock.stand(false);
-            members.forEach(Member::start);
+            environment.trace.lane(id, Trace.Lane.UP);
+            clock.setFrozen(false);
+            members.forEach(SimulatedMember::start);
             running().forEach(Shell::resume);
         }
     }
 
     private List<Shell> running() {
-        return members.stream().map(Member::shell).filter(Objects::nonNull).toList();
+        return members.stream().map(SimulatedMember::shell).filter(Objects::nonNull).toList();
     }
 }

@@ -1,40 +1,40 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
 
 /** Injects faults into whole brokers, affecting all members on them. */
-final class BrokerChaos extends Strikes {
+final class BrokerChaos extends FaultInjector {
     private final SimulatedBrokers<?> brokers;
 
-    BrokerChaos(SimulatedBrokers<?> brokers, Site site, Faults faults, SplittableRandom random) {
-        super(site, faults, brokers.all().stream().map(broker -> broker.id).toList(), random);
+    BrokerChaos(SimulatedBrokers<?> brokers, Environment environment, FaultProfile faults, SplittableRandom random) {
+        super(environment, faults, brokers.all().stream().map(broker -> broker.id).toList(), random);
         this.brokers = brokers;
     }
 
     @Override
-    boolean strike(Fault fault) {
+    boolean inject(Fault fault) {
         Broker<?> broker = anyOf(brokers.all());
         switch (fault) {
-            case LINKS_HEALED -> healLinks();
-            case LINKS_CUT -> cutLinks();
-            case LINKS_CUT_ONE_WAY -> cutOneLink();
+            case NETWORK_HEALED -> healNetwork();
+            case NETWORK_PARTITION -> partitionNetwork();
+            case ONE_WAY_PARTITION -> partitionOneWay();
             case PAUSE, SUSPENSION ->
                 broker.pause(random.nextLong(random.nextBoolean() ? 500_000 : 5_000_000), fault == Fault.SUSPENSION);
-            case KILL -> broker.end(false);
-            case POWER_FAILURE -> broker.end(true);
-            case POWER_FAILURE_OF_ALL -> brokers.all().forEach(each -> each.end(true));
+            case KILL -> broker.crashProcess(false);
+            case POWER_FAILURE -> broker.crashProcess(true);
+            case POWER_FAILURE_OF_ALL -> brokers.all().forEach(each -> each.crashProcess(true));
             case POWER_FAILURE_IN_DISK_OPERATION ->
                 anyOf(brokers.membersOn(broker.id)).disk.storage().haltAfter(random.nextInt(12));
             case SLOW_DISK -> slowDisk(broker.id);
             case LOST_DISK -> {
                 return loseDisk(broker);
             }
-            case TRANSFER_ASKED -> leaders().forEach(leader -> leader.deliver(new Input.TransferLeadership(anyNode())));
-            case TRIM_ASKED -> running().forEach(member -> member.partition().trim());
+            case TRANSFER_REQUESTED -> leaders().forEach(leader -> leader.deliver(new Input.TransferLeadership(anyNode())));
+            case PREFIX_TRUNCATION_REQUESTED -> running().forEach(member -> member.partition().truncatePrefix());
             default -> throw new IllegalArgumentException(fault + " cannot be injected into a broker");
         }
         return true;
@@ -47,22 +47,22 @@ final class BrokerChaos extends Strikes {
     }
 
     private List<Shell> leaders() {
-        return running().stream().filter(Shell::believesToLead).toList();
+        return running().stream().filter(Shell::considersItselfLeader).toList();
     }
 
     private void slowDisk(NodeId broker) {
         long micros = random.nextInt(3) == 0 ? 1_500_000 : 4_000;
         brokers.membersOn(broker).stream()
-                .map(Member::shell)
+                .map(SimulatedMember::shell)
                 .filter(Objects::nonNull)
-                .forEach(shell -> shell.disksTakeUpTo(micros));
+                .forEach(shell -> shell.setDiskLatencyMicrosMax(micros));
     }
 
     /** Wipes the broker's disk, but only if every group can tolerate the loss. */
     private boolean loseDisk(Broker<?> broker) {
         boolean mayBeLost = brokers.worlds().stream()
                 .allMatch(
-                        group -> group.membershipChanges.mayHarm(Objects.requireNonNull(group.members.get(broker.id))));
+                        group -> group.membershipChanges.mayLoseDataOf(Objects.requireNonNull(group.members.get(broker.id))));
         if (mayBeLost) {
             broker.loseDisk();
         }

@@ -16,7 +16,7 @@ public final class BugHunt {
      */
     public static @Nullable String hunt(long likely, long seeds, long steps) {
         for (long seed : seeds(likely, seeds)) {
-            Property found = propertyBrokenBy(Conduct.CORRECT, Set.of(), seed, steps);
+            Property found = violatedProperty(ShellBehavior.CORRECT, Set.of(), seed, steps);
             if (found != null) {
                 return found + " in seed " + seed;
             }
@@ -35,10 +35,10 @@ public final class BugHunt {
                 .toArray();
     }
 
-    static @Nullable Property propertyBrokenBy(Conduct conduct, Set<Property> unchecked, long seed, long steps) {
+    static @Nullable Property violatedProperty(ShellBehavior behavior, Set<Property> unchecked, long seed, long steps) {
         try {
             SimulatedCluster cluster =
-                    new SimulatedCluster(Scenario.ofSeed(seed), conduct, unchecked, StateMachine::ofPartition);
+                    new SimulatedCluster(Scenario.ofSeed(seed), behavior, unchecked, ObservableStateMachine::ofPartition);
             cluster.run(steps);
             cluster.heal();
             return null;

@@ -1,28 +1,28 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.log.SimulatedStorage;
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.log.SimulatedStorage;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 
 /** Injects faults into the members of one group. */
-final class Chaos extends Strikes {
+final class Chaos extends FaultInjector {
     private final World world;
 
     Chaos(World world, SplittableRandom random) {
-        super(world.site, world.faults, world.members.keySet(), random);
+        super(world.environment, world.faults, world.members.keySet(), random);
         this.world = world;
     }
 
     @Override
-    boolean strike(Fault fault) {
+    boolean inject(Fault fault) {
         return switch (fault) {
-            case LINKS_HEALED -> healLinks();
-            case LINKS_CUT -> cutLinks();
-            case LINKS_CUT_ONE_WAY -> cutOneLink();
+            case NETWORK_HEALED -> healNetwork();
+            case NETWORK_PARTITION -> partitionNetwork();
+            case ONE_WAY_PARTITION -> partitionOneWay();
             case PAUSE -> pause(false);
             case SUSPENSION -> pause(true);
             case KILL -> crash(false);
@@ -32,7 +32,7 @@ final class Chaos extends Strikes {
                 onSomeDisk(
                         "power will fail during a disk operation",
                         disk -> disk.haltAfter(random.nextInt(12)));
-            case FSYNC_ERROR -> onSomeDisk("an fsync will fail", disk -> disk.failForceAfter(random.nextInt(4)));
+            case FSYNC_ERROR -> onSomeDisk("an fsync will fail", disk -> disk.failFlushAfter(random.nextInt(4)));
             case WRITE_ERROR -> onSomeDisk("a write will fail", disk -> disk.failWriteAfter(random.nextInt(8)));
             case DISK_FULL -> fillDisk();
             case BIT_FLIP -> flipBit();
@@ -40,46 +40,46 @@ final class Chaos extends Strikes {
             case CLOCK_JUMP -> jumpClock();
             case CLOCK_RATE -> changeClockRate();
             case LOST_DISK -> loseDisk();
-            case CHANGE_ASKED -> changeMembers();
-            case TRANSFER_ASKED -> transferLeadership();
+            case CHANGE_REQUESTED -> changeMembers();
+            case TRANSFER_REQUESTED -> transferLeadership();
             case TARGET_SET -> setTarget();
-            case TRIM_ASKED -> trim();
+            case PREFIX_TRUNCATION_REQUESTED -> truncatePrefix();
             case CAMPAIGN -> campaign();
             default -> throw new IllegalArgumentException(fault + " cannot be injected");
         };
     }
 
-    private List<Member> members() {
+    private List<SimulatedMember> members() {
         return new ArrayList<>(world.members.values());
     }
 
     // Processes
 
-    private boolean pause(boolean clockToo) {
-        if (clockToo && clocksAreReliedOn()) {
+    private boolean pause(boolean freezeClock) {
+        if (freezeClock && usesReadLeases()) {
             return false;
         }
         boolean any = false;
         boolean leadersOnly = random.nextInt(3) == 0; // pause leaders long enough for the others to elect a new one
         for (Shell shell : world.shells()) {
-            if (leadersOnly && shell.believesToLead()) {
-                shell.pause(1_000_000 + random.nextLong(2_000_000), clockToo);
+            if (leadersOnly && shell.considersItselfLeader()) {
+                shell.pause(1_000_000 + random.nextLong(2_000_000), freezeClock);
                 any = true;
             } else if (!leadersOnly && random.nextInt(3) == 0) {
                 long micros = random.nextLong(random.nextBoolean() ? 200_000 : 3_000_000);
-                shell.pause(micros, clockToo);
+                shell.pause(micros, freezeClock);
                 any = true;
             }
         }
         return any;
     }
 
-    private boolean crash(boolean power) {
+    private boolean crash(boolean powerLoss) {
         List<Shell> running = world.shells();
         if (running.isEmpty()) {
             return false;
         }
-        anyOf(running).member.crash(power);
+        anyOf(running).member.crash(powerLoss);
         if (random.nextBoolean()) {
             campaign();
         }
@@ -104,7 +104,7 @@ final class Chaos extends Strikes {
             }
         }
         if (random.nextBoolean()) {
-            Member voter = anyOf(members());
+            SimulatedMember voter = anyOf(members());
             long whileVotesAreCounted =
                     micros + random.nextLong(2 * world.faults.network().delayMicros());
             world.timeline.after(whileVotesAreCounted, () -> {
@@ -120,35 +120,35 @@ final class Chaos extends Strikes {
      * Returns whether read leases are enabled. They depend on well-behaved clocks, which is why they are disabled by
      * default.
      */
-    private boolean clocksAreReliedOn() {
+    private boolean usesReadLeases() {
         return world.scenario.settings().readLeaseMillis() > 0;
     }
 
     private boolean jumpClock() {
-        if (clocksAreReliedOn()) {
+        if (usesReadLeases()) {
             return false;
         }
-        Member member = anyOf(members());
+        SimulatedMember member = anyOf(members());
         long micros = random.nextLong(random.nextBoolean() ? 100_000 : 5_000_000);
-        world.trace.befell(member.id, "the clock jumps by " + micros + " µs");
+        world.trace.fault(member.id, "the clock jumps by " + micros + " µs");
         member.clock.jump(micros);
         rearm(member);
         return true;
     }
 
     private boolean changeClockRate() {
-        if (clocksAreReliedOn()) {
+        if (usesReadLeases()) {
             return false;
         }
-        Member member = anyOf(members());
+        SimulatedMember member = anyOf(members());
         int perMille = 800 + random.nextInt(500);
-        world.trace.befell(member.id, "the clock runs at " + perMille + " ‰");
+        world.trace.fault(member.id, "the clock runs at " + perMille + " ‰");
         member.clock.runAt(perMille);
         rearm(member);
         return true;
     }
 
-    private static void rearm(Member member) {
+    private static void rearm(SimulatedMember member) {
         Shell shell = member.shell();
         if (shell != null) {
             shell.arm();
@@ -158,30 +158,30 @@ final class Chaos extends Strikes {
     // Disks
 
     private interface DiskFault {
-        void befall(SimulatedStorage disk);
+        void applyTo(SimulatedStorage disk);
     }
 
-    private boolean onSomeDisk(String what, DiskFault fault) {
-        Member member = anyOf(members());
-        world.trace.befell(member.id, what);
-        fault.befall(member.disk.storage());
+    private boolean onSomeDisk(String description, DiskFault fault) {
+        SimulatedMember member = anyOf(members());
+        world.trace.fault(member.id, description);
+        fault.applyTo(member.disk.storage());
         return true;
     }
 
     private boolean slowDisks() {
         for (Shell shell : world.shells()) {
             long micros = random.nextInt(3) == 0 ? 1_500_000 : 4_000;
-            shell.disksTakeUpTo(micros);
-            world.trace.befell(shell.id(), "a sync takes up to " + micros + " µs");
+            shell.setDiskLatencyMicrosMax(micros);
+            world.trace.fault(shell.id(), "a sync takes up to " + micros + " µs");
         }
         return true;
     }
 
     private boolean fillDisk() {
-        Member member = anyOf(members());
+        SimulatedMember member = anyOf(members());
         SimulatedStorage disk = member.disk.storage();
         disk.limitTo(disk.usedBytes() + random.nextInt(2_000));
-        world.trace.befell(member.id, "the disk is nearly full");
+        world.trace.fault(member.id, "the disk is nearly full");
         world.timeline.after(random.nextLong(4_000_000), () -> disk.limitTo(Long.MAX_VALUE));
         return true;
     }
@@ -193,21 +193,21 @@ final class Chaos extends Strikes {
      * affected member one of only two voters.
      */
     private boolean flipBit() {
-        Member member = anyOf(members());
-        if (world.scenario.faults().equals(Faults.MOVES) || !world.membershipChanges.mayHarm(member)) {
+        SimulatedMember member = anyOf(members());
+        if (world.scenario.faults().equals(FaultProfile.REASSIGNMENTS) || !world.membershipChanges.mayLoseDataOf(member)) {
             return false;
         }
         if (!member.disk.flipBit(random)) {
             return false;
         }
-        member.harm();
-        world.trace.befell(member.id, "a bit flips on the disk");
+        member.markCorrupted();
+        world.trace.fault(member.id, "a bit flips on the disk");
         return true;
     }
 
     private boolean loseDisk() {
-        Member member = anyOf(members());
-        if (!world.membershipChanges.mayHarm(member)) {
+        SimulatedMember member = anyOf(members());
+        if (!world.membershipChanges.mayLoseDataOf(member)) {
             return false;
         }
         member.loseDisk();
@@ -217,7 +217,7 @@ final class Chaos extends Strikes {
     // Membership
 
     private List<Shell> leaders() {
-        return world.shells().stream().filter(Shell::believesToLead).toList();
+        return world.shells().stream().filter(Shell::considersItselfLeader).toList();
     }
 
     private boolean transferLeadership() {
@@ -225,8 +225,8 @@ final class Chaos extends Strikes {
         if (leaders.isEmpty()) {
             return false;
         }
-        boolean byItsShell = random.nextInt(4) == 0;
-        anyOf(leaders).deliver(byItsShell ? new Input.StepAside() : new Input.TransferLeadership(anyNode()));
+        boolean yields = random.nextInt(4) == 0;
+        anyOf(leaders).deliver(yields ? new Input.YieldLeadership() : new Input.TransferLeadership(anyNode()));
         return true;
     }
 
@@ -245,7 +245,7 @@ final class Chaos extends Strikes {
                 .forEach(shell ->
                         world.timeline.after(random.nextLong(random.nextBoolean() ? 10_000 : 2_000_000), () -> {
                             if (target.equals(world.target())) {
-                                shell.deliver(new Input.Target(target));
+                                shell.deliver(new Input.TargetVoters(target));
                             }
                         }));
         return true;
@@ -256,18 +256,18 @@ final class Chaos extends Strikes {
         if (leaders.isEmpty()) {
             return false;
         }
-        world.membershipChanges.ask(anyOf(leaders));
+        world.membershipChanges.requestRandomChange(anyOf(leaders));
         return true;
     }
 
-    private boolean trim() {
+    private boolean truncatePrefix() {
         List<Shell> running = world.shells();
         if (running.isEmpty()) {
             return false;
         }
         anyOf(random.nextBoolean() || leaders().isEmpty() ? running : leaders())
                 .partition()
-                .trim();
+                .truncatePrefix();
         return true;
     }
 }

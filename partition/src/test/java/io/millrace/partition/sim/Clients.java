@@ -12,27 +12,27 @@ import org.jspecify.annotations.Nullable;
  */
 final class Clients {
     /** On average, the clients go idle after this many rounds, so that groups can quiesce. */
-    private static final int RESTS_AFTER = 60;
+    private static final int ROUNDS_PER_IDLE_PERIOD = 60;
 
-    private static final long RESTS_MICROS_MAX = 8_000_000;
+    private static final long IDLE_MICROS_MAX = 8_000_000;
 
     private final World world;
     private final SplittableRandom random;
 
     /** Whether all entries have the same size, so that new frames line up with the remains of a torn write. */
-    private final boolean alike;
+    private final boolean uniformSize;
 
     private boolean stopped;
 
     Clients(World world, SplittableRandom random) {
         this.world = world;
         this.random = random;
-        this.alike = random.nextInt(3) == 0;
+        this.uniformSize = random.nextInt(3) == 0;
     }
 
     void start() {
-        long restsMicros = random.nextInt(RESTS_AFTER) == 0 ? random.nextLong(RESTS_MICROS_MAX) : 0;
-        world.timeline.after(restsMicros + 1 + random.nextLong(2 * world.scenario.proposeEveryMicros()), () -> {
+        long idleMicros = random.nextInt(ROUNDS_PER_IDLE_PERIOD) == 0 ? random.nextLong(IDLE_MICROS_MAX) : 0;
+        world.timeline.after(idleMicros + 1 + random.nextLong(2 * world.scenario.proposeEveryMicros()), () -> {
             if (!stopped) {
                 for (int i = random.nextInt(8) == 0 ? random.nextInt(30) : random.nextInt(3); i >= 0; i--) {
                     produce();
@@ -54,17 +54,17 @@ final class Clients {
 
     /** Appends one batch. Does nothing if no member considers itself the leader. */
     void produce() {
-        Shell leader = someLeader();
+        Shell leader = randomLeader();
         if (leader != null) {
-            int records = alike ? 1 : 1 + random.nextInt(3);
-            int paddingBytes = alike ? 0 : random.nextInt(32);
+            int records = uniformSize ? 1 : 1 + random.nextInt(3);
+            int paddingBytes = uniformSize ? 0 : random.nextInt(32);
             long first = world.history.append(records);
-            leader.partition().produce(new Partition.Produce(first, records, Batches.of(first, records, paddingBytes)));
+            leader.partition().produce(new SimulatedPartition.Produce(first, records, Batches.of(first, records, paddingBytes)));
         }
     }
 
     private void fetch() {
-        Shell leader = someLeader();
+        Shell leader = randomLeader();
         if (leader != null) {
             leader.partition().fetch();
         }
@@ -72,13 +72,13 @@ final class Clients {
 
     /** Reads the end offset on any member, preferring leaders. */
     private void readEnd() {
-        Shell leader = random.nextBoolean() ? someLeader() : null;
+        Shell leader = random.nextBoolean() ? randomLeader() : null;
         if (leader != null) {
             leader.partition().readEnd();
             return;
         }
         List<Shell> running = world.members.values().stream()
-                .map(Member::shell)
+                .map(SimulatedMember::shell)
                 .filter(Objects::nonNull)
                 .toList();
         if (!running.isEmpty()) {
@@ -86,9 +86,9 @@ final class Clients {
         }
     }
 
-    private @Nullable Shell someLeader() {
+    private @Nullable Shell randomLeader() {
         List<Shell> leaders = new ArrayList<>();
-        for (Member member : world.members.values()) {
+        for (SimulatedMember member : world.members.values()) {
             Shell shell = member.shell();
             if (shell != null && shell.partition().isServing()) {
                 leaders.add(shell);

@@ -4,21 +4,21 @@ import java.util.Locale;
 
 /**
  * The faults and their consequences, which are counted and reported. Faults that {@link Chaos} injects have a weight in
- * {@link Faults}.
+ * {@link FaultProfile}.
  */
 enum Fault {
     // Network faults that affect a single message.
     LOST,
     DUPLICATED,
     DELAYED,
-    OVERTAKEN,
+    REORDERED,
     /** A message was sent across a network partition. */
-    CUT_OFF,
+    DROPPED_BY_PARTITION,
 
     // Faults that Chaos injects.
-    LINKS_CUT,
-    LINKS_CUT_ONE_WAY,
-    LINKS_HEALED,
+    NETWORK_PARTITION,
+    ONE_WAY_PARTITION,
+    NETWORK_HEALED,
     PAUSE,
     /** The whole machine is suspended, including its clock. */
     SUSPENSION,
@@ -30,7 +30,7 @@ enum Fault {
     /** Power fails between two steps of a disk operation. */
     POWER_FAILURE_IN_DISK_OPERATION,
     /** Power fails after a truncation, before the replacement entries are flushed. */
-    POWER_FAILURE_AFTER_CUT,
+    POWER_FAILURE_AFTER_TRUNCATION,
     /** The member crashes between two stages of performing an output. */
     CRASH_BETWEEN_STAGES,
     SLOW_DISK,
@@ -42,12 +42,12 @@ enum Fault {
     CLOCK_JUMP,
     CLOCK_RATE,
     /** A leader is asked to add, promote, demote or remove a member. */
-    CHANGE_ASKED,
-    TRANSFER_ASKED,
+    CHANGE_REQUESTED,
+    TRANSFER_REQUESTED,
     /** The group gets new target voters, and its leader performs the reassignment. */
     TARGET_SET,
     /** A member is asked to truncate its log prefix. */
-    TRIM_ASKED,
+    PREFIX_TRUNCATION_REQUESTED,
     CAMPAIGN,
 
     // Consequences.
@@ -56,24 +56,24 @@ enum Fault {
     DISK_ERROR_STOPPED_A_MEMBER,
     RECOVERY_INTERRUPTED,
     /** Acknowledged but unflushed records were lost in a power failure. */
-    UNFORCED_LOST,
-    DAMAGE_DETECTED,
+    UNFLUSHED_LOST,
+    CORRUPTION_DETECTED,
     /** A running member discarded its corrupt log with the leader's approval. */
     REPAIRED,
     /** A member restarted with a new incarnation because its disk was corrupt or lost. */
     REBUILT,
-    TRIMMED,
+    PREFIX_TRUNCATED,
     /** The first chunk of a snapshot was sent. The next constant counts later chunks. */
-    SNAPSHOT_BEGUN,
+    SNAPSHOT_STARTED,
     SNAPSHOT_CONTINUED,
     SNAPSHOT_INSTALLED,
     MEMBERSHIP_CHANGED,
-    HANDED_OVER,
+    LEADERSHIP_TRANSFERRED,
     /**
      * Corruption of data that nothing proves durable, which looks like a torn write. See the documentation of the log
      * package.
      */
-    DAMAGE_BEYOND_DETECTION;
+    UNDETECTABLE_CORRUPTION;
 
     @Override
     public String toString() {

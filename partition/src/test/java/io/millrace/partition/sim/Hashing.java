@@ -1,6 +1,6 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Entry;
+import io.millrace.partition.raft.model.Entry;
 
 /** Hash functions whose results are the same in every JVM, unlike {@link Object#hashCode()} of an enum. */
 final class Hashing {

@@ -1,6 +1,6 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Payload;
+import io.millrace.partition.raft.model.Payload;
 import java.util.BitSet;
 
 /**
@@ -66,14 +66,14 @@ final class History {
         Batches.forEachRecord(batches, (offset, value) -> {
             checks.check(
                     offset == committed.size(),
-                    Property.OFFSETS_ARE_DENSE,
+                    Property.CONTIGUOUS_OFFSETS,
                     "entry %s has a record at offset %s, but the next offset is %s",
                     index,
                     offset,
                     committed.size());
             checks.check(
                     value >= 0 && value < floorOf.size() && !values.get((int) value),
-                    Property.COMMITTED_STAYS,
+                    Property.COMMITTED_IS_IMMUTABLE,
                     "value %s in entry %s was never sent or is committed twice",
                     value,
                     index);
@@ -94,7 +94,7 @@ final class History {
         for (int i = 0; i < records; i++) {
             checks.check(
                     isCommitted(base + i, first + i),
-                    Property.ACKNOWLEDGED_STAYS,
+                    Property.ACKNOWLEDGED_IS_COMMITTED,
                     "value %s was acknowledged at offset %s but is not committed there",
                     first + i,
                     base + i);
@@ -109,7 +109,7 @@ final class History {
                 batches,
                 (offset, value) -> checks.check(
                         isCommitted(offset, value),
-                        Property.READS_ARE_TRUE,
+                        Property.READ_INTEGRITY,
                         "value %s was read at offset %s but is not committed there",
                         value,
                         offset));
@@ -119,15 +119,15 @@ final class History {
     /**
      * Records a linearizable read of the end offset.
      *
-     * @param floorThen the value of {@link #floor()} when the read started
+     * @param floorAtStart the value of {@link #floor()} when the read started
      */
-    void endRead(long floorThen, long end) {
+    void endRead(long floorAtStart, long end) {
         checks.check(
-                floorThen <= end && end <= committed.size(),
+                floorAtStart <= end && end <= committed.size(),
                 Property.LINEARIZABLE,
                 "a read returned end offset %s, but it must be between %s (already acknowledged) and %s (committed)",
                 end,
-                floorThen,
+                floorAtStart,
                 committed.size());
         read++;
         floor = Math.max(floor, end);

@@ -1,12 +1,12 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.Membership;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.raft.Output;
-import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.raft.RaftStatus;
-import io.millrace.partition.raft.Role;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.model.Role;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaderChecks {
     /** The time after an election during which further elections are tolerated. */
-    private static final long SETTLES_MICROS = 10_000_000;
+    private static final long SETTLE_MICROS = 10_000_000;
 
-    private record Hearing(NodeId leader, NodeId from) {}
+    private record Contact(NodeId leader, NodeId from) {}
 
     private final World world;
     private final RaftSettings settings;
@@ -29,29 +29,29 @@ final class LeaderChecks {
      * The last contact in milliseconds on the leader's clock. It is reset when the leader is elected or wakes from
      * quiescence.
      */
-    private final Map<Hearing, Long> heardMillis = new HashMap<>();
+    private final Map<Contact, Long> contactMillis = new HashMap<>();
 
     private final Map<NodeId, Membership> memberships = new HashMap<>();
-    private final Set<NodeId> asleep = new TreeSet<>();
+    private final Set<NodeId> quiesced = new TreeSet<>();
     private @Nullable NodeId elected;
     private long electedMicros = Long.MAX_VALUE;
     /** The time of the last leadership transfer. The resulting leader change does not count as a needless election. */
-    private long handedOverMicros = Long.MIN_VALUE / 2;
+    private long transferMicros = Long.MIN_VALUE / 2;
 
     LeaderChecks(World world) {
         this.world = world;
         this.settings = world.scenario.settings();
         this.onlyDisksAreSlow =
-                world.scenario.faults().areSlowDisksAtMost() && settings.quiesceAfterMillis() == RaftSettings.NEVER;
+                world.scenario.faults().hasOnlySlowDisks() && settings.quiesceAfterMillis() == RaftSettings.NEVER;
     }
 
     void roleChanged(NodeId node, Output.RoleChange change) {
-        boolean peaceful = onlyDisksAreSlow && world.faults.equals(world.scenario.faults());
+        boolean onlySlowDisks = onlyDisksAreSlow && world.faults.equals(world.scenario.faults());
         boolean settled = electedMicros != Long.MAX_VALUE
-                && world.timeline.nowMicros() > Math.max(electedMicros, handedOverMicros) + SETTLES_MICROS;
+                && world.timeline.nowMicros() > Math.max(electedMicros, transferMicros) + SETTLE_MICROS;
         world.checks.check(
-                !peaceful || !settled || (change.role() == Role.FOLLOWER && !node.equals(elected)),
-                Property.SLOW_DISKS_DEPOSE_NOBODY,
+                !onlySlowDisks || !settled || (change.role() == Role.FOLLOWER && !node.equals(elected)),
+                Property.STABLE_LEADER_WITH_SLOW_DISKS,
                 "%s becomes %s in term %s",
                 node,
                 change.role(),
@@ -59,68 +59,68 @@ final class LeaderChecks {
         if (change.role() == Role.LEADER) {
             elected = node;
             electedMicros = world.timeline.nowMicros();
-            world.members.keySet().forEach(member -> heard(node, member));
+            world.members.keySet().forEach(member -> recordContact(node, member));
         }
     }
 
-    void handedOver() {
-        handedOverMicros = world.timeline.nowMicros();
+    void onTransfer() {
+        transferMicros = world.timeline.nowMicros();
     }
 
-    private void heard(NodeId by, NodeId from) {
-        Member member = world.members.get(by);
+    private void recordContact(NodeId by, NodeId from) {
+        SimulatedMember member = world.members.get(by);
         if (member != null) {
-            heardMillis.put(new Hearing(by, from), member.clock.nowMillis());
+            contactMillis.put(new Contact(by, from), member.clock.nowMillis());
         }
     }
 
     void stepped(Shell shell, Input input) {
-        if (!shell.believesToLead()) {
-            asleep.remove(shell.id());
+        if (!shell.considersItselfLeader()) {
+            quiesced.remove(shell.id());
             return;
         }
         if (shell.core().isQuiesced()) {
-            asleep.add(shell.id());
-        } else if (asleep.remove(shell.id())) {
-            world.members.keySet().forEach(member -> heard(shell.id(), member));
+            quiesced.add(shell.id());
+        } else if (quiesced.remove(shell.id())) {
+            world.members.keySet().forEach(member -> recordContact(shell.id(), member));
         } else if (input instanceof Input.Received received
                 && received.message().term() == shell.core().term()) {
-            heard(shell.id(), received.message().from());
+            recordContact(shell.id(), received.message().from());
         } else if (input instanceof Input.TimePassed) {
-            hearsMajority(shell);
+            checkQuorum(shell);
         } else if (input instanceof Input.Sent) {
-            isWithinWindow(shell);
+            checkInflightLimit(shell);
         }
     }
 
-    private void hearsMajority(Shell leader) {
+    private void checkQuorum(Shell leader) {
         Membership membership = leader.core().membership();
         if (!membership.equals(memberships.put(leader.id(), membership))) {
-            membership.voters().forEach(voter -> heard(leader.id(), voter)); // some voters may be new
+            membership.voters().forEach(voter -> recordContact(leader.id(), voter)); // some voters may be new
         }
         long now = leader.member.clock.nowMillis();
-        long patience = settings.silenceMillisMax() + settings.electionTimeoutMillisMin();
-        long heard = membership.voters().stream()
+        long timeoutMillis = settings.silenceMillisMax() + settings.electionTimeoutMillisMin();
+        long active = membership.voters().stream()
                 .filter(voter -> voter.equals(leader.id())
-                        || now - heardMillis.getOrDefault(new Hearing(leader.id(), voter), 0L) <= patience)
+                        || now - contactMillis.getOrDefault(new Contact(leader.id(), voter), 0L) <= timeoutMillis)
                 .count();
         world.checks.check(
-                heard >= membership.quorum(),
-                Property.LEADER_HEARS_MAJORITY,
+                active >= membership.quorum(),
+                Property.CHECK_QUORUM,
                 "%s leads term %s, but only %s voters have responded within %s ms",
                 leader.id(),
                 leader.core().term(),
-                heard,
-                patience);
+                active,
+                timeoutMillis);
     }
 
-    private void isWithinWindow(Shell leader) {
+    private void checkInflightLimit(Shell leader) {
         for (Map.Entry<NodeId, RaftStatus.Peer> peer :
                 leader.core().status().peers().entrySet()) {
-            long most =
+            long limit =
                     settings.inflightBytesMax() + (long) Math.max(settings.appendBytesMax(), Batches.ENTRY_BYTES_MAX);
             world.checks.check(
-                    peer.getValue().inflightBytes() <= most,
+                    peer.getValue().inflightBytes() <= limit,
                     Property.BOUNDED,
                     "%s bytes are in flight from %s to %s",
                     peer.getValue().inflightBytes(),

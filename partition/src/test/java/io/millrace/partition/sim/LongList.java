@@ -29,7 +29,7 @@ final class LongList {
         return size == 0 ? other : values[size - 1];
     }
 
-    void cutTo(long newSize) {
+    void truncate(long newSize) {
         size = (int) Math.min(size, newSize);
     }
 

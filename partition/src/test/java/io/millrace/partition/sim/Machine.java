@@ -11,17 +11,17 @@ class Machine {
     /**
      * Crashes the process at a point that the member chooses.
      *
-     * @param power whether the machine also loses power
+     * @param powerLoss whether the machine also loses power
      */
-    void crash(Member member, boolean power) {
-        member.crash(power);
+    void crash(SimulatedMember member, boolean powerLoss) {
+        member.crash(powerLoss);
     }
 
     /** Called when power has failed during a member's disk operation and that member has stopped. */
     void powerLost() {}
 
     /** Returns whether this stopped member may start. */
-    boolean mayStart(Member member) {
+    boolean mayStart(SimulatedMember member) {
         return true;
     }
 }

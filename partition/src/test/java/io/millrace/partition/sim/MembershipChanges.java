@@ -1,13 +1,13 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.Membership;
-import io.millrace.partition.raft.MembershipChange;
-import io.millrace.partition.raft.MembershipChange.AddLearner;
-import io.millrace.partition.raft.MembershipChange.Demote;
-import io.millrace.partition.raft.MembershipChange.Promote;
-import io.millrace.partition.raft.MembershipChange.Remove;
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.membership.MembershipChange;
+import io.millrace.partition.raft.membership.MembershipChange.AddLearner;
+import io.millrace.partition.raft.membership.MembershipChange.Demote;
+import io.millrace.partition.raft.membership.MembershipChange.Promote;
+import io.millrace.partition.raft.membership.MembershipChange.Remove;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -26,14 +26,14 @@ final class MembershipChanges {
     }
 
     /** Requests a random plausible change from a member that may be the leader. */
-    void ask(Shell shell) {
-        Membership present = shell.core().membership();
+    void requestRandomChange(Shell shell) {
+        Membership current = shell.core().membership();
         List<NodeId> all = new ArrayList<>(world.members.keySet());
         NodeId any = all.get(random.nextInt(all.size()));
         MembershipChange change;
-        if (!present.contains(any)) {
+        if (!current.contains(any)) {
             change = new AddLearner(any);
-        } else if (!present.isVoter(any)) {
+        } else if (!current.isVoter(any)) {
             change = random.nextInt(4) > 0 ? new Promote(any) : new Remove(any);
         } else {
             change = random.nextBoolean() ? new Demote(any) : new Remove(any);
@@ -45,14 +45,14 @@ final class MembershipChanges {
      * Returns whether a change may start now. A group must not lose a healthy voter while another member is unhealthy,
      * or gain an unhealthy one.
      */
-    boolean mayBegin(MembershipChange change) {
-        Member member = world.members.get(change.node());
+    boolean mayStart(MembershipChange change) {
+        SimulatedMember member = world.members.get(change.node());
         if (change instanceof AddLearner) {
-            return member != null && !member.isHarmed();
+            return member != null && !member.isCorrupted();
         } else if (change instanceof Promote) {
-            return member != null && member.isWhole();
+            return member != null && member.isHealthy();
         }
-        return world.members.values().stream().allMatch(Member::isWhole);
+        return world.members.values().stream().allMatch(SimulatedMember::isHealthy);
     }
 
     /**
@@ -69,27 +69,27 @@ final class MembershipChanges {
      *
      * <p>Three lost disks are then too many for five members, although at most one voter had lost its disk at any time.
      */
-    boolean mayHarm(Member harmed) {
+    boolean mayLoseDataOf(SimulatedMember victim) {
         return world.checks.possibleConfigurations().allMatch(configuration -> {
-            long whole = 0;
+            long healthy = 0;
             long voters = 0;
             for (NodeId node : configuration.members().keySet()) {
-                Member member = world.members.get(node);
-                boolean isWhole = member != null
-                        && member != harmed
-                        && member.isWhole()
+                SimulatedMember member = world.members.get(node);
+                boolean isHealthy = member != null
+                        && member != victim
+                        && member.isHealthy()
                         && configuration.incarnationOf(node) == member.incarnation();
-                if (configuration.isVoter(node) || isReturning(configuration, node) || !isWhole) {
+                if (configuration.isVoter(node) || isReturning(configuration, node) || !isHealthy) {
                     voters++;
-                    whole += isWhole && configuration.isVoter(node) ? 1 : 0;
+                    healthy += isHealthy && configuration.isVoter(node) ? 1 : 0;
                 }
             }
-            return !configuration.contains(harmed.id) || whole > voters / 2;
+            return !configuration.contains(victim.id) || healthy > voters / 2;
         });
     }
 
     private static boolean isReturning(Membership configuration, NodeId node) {
         Membership.Member member = configuration.members().get(node);
-        return member != null && member.standing() == Membership.Standing.RETURNING;
+        return member != null && member.type() == Membership.MemberType.RETURNING;
     }
 }

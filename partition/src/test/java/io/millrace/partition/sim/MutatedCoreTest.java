@@ -24,21 +24,21 @@ class MutatedCoreTest {
     /** A mutant counts as detected only within this many seeds. */
     private static final int SEEDS = Integer.getInteger("millrace.sim.bugs.seeds", 1_000);
 
-    private static final String CORE = "io.millrace.partition.raft.RaftCore";
-    private static final String STATE = "io.millrace.partition.raft.RaftState";
-    private static final String ELECTION = "io.millrace.partition.raft.Election";
-    private static final String FOLLOWER = "io.millrace.partition.raft.FollowerReplication";
-    private static final String LEADER = "io.millrace.partition.raft.LeaderReplication";
-    private static final String SNAPSHOTS = "io.millrace.partition.raft.SnapshotReplication";
-    private static final String MEMBER_LOG = "io.millrace.partition.raft.MemberLog";
-    private static final String LEADERSHIP = "io.millrace.partition.raft.Leadership";
-    private static final String PROGRESS = "io.millrace.partition.raft.Progress";
-    private static final String QUORUM = "io.millrace.partition.raft.Quorum";
-    private static final String LOG = "io.millrace.partition.log.SegmentedLog";
-    private static final String RECOVERY = "io.millrace.partition.log.LogRecovery";
-    private static final String FOLD = "io.millrace.partition.log.SnapshotFold";
-    private static final String CACHE = "io.millrace.partition.replica.CachedLog";
-    private static final String OFFSETS = "io.millrace.partition.state.PartitionOffsets";
+    private static final String CORE = "io.millrace.partition.raft.core.RaftCore";
+    private static final String STATE = "io.millrace.partition.raft.core.RaftState";
+    private static final String ELECTION = "io.millrace.partition.raft.core.Election";
+    private static final String FOLLOWER = "io.millrace.partition.raft.core.FollowerReplication";
+    private static final String LEADER = "io.millrace.partition.raft.core.LeaderReplication";
+    private static final String SNAPSHOTS = "io.millrace.partition.raft.core.SnapshotReplication";
+    private static final String RAFT_LOG = "io.millrace.partition.raft.core.RaftLog";
+    private static final String LEADER_STATE = "io.millrace.partition.raft.leader.LeaderState";
+    private static final String PROGRESS = "io.millrace.partition.raft.leader.Progress";
+    private static final String QUORUM = "io.millrace.partition.raft.membership.Quorum";
+    private static final String LOG = "io.millrace.partition.raft.log.SegmentedLog";
+    private static final String RECOVERY = "io.millrace.partition.raft.log.LogRecovery";
+    private static final String SNAPSHOT_BUILDER = "io.millrace.partition.raft.log.SnapshotBuilder";
+    private static final String CACHE = "io.millrace.partition.raft.log.cache.CachedLog";
+    private static final String OFFSETS = "io.millrace.partition.replica.offsets.PartitionOffsets";
 
     /**
      * A named set of source patches.
@@ -95,7 +95,7 @@ class MutatedCoreTest {
                     ELECTION,
                     "&& response.term() == state.term() && response.granted()",
                     "&& response.granted()"),
-            Mutant.of("half of the voters count as a majority", QUORUM, "count > of.size() / 2", "count >= of.size() / 2.0"),
+            Mutant.of("half of the voters count as a majority", QUORUM, "count > voters.size() / 2", "count >= voters.size() / 2.0"),
             Mutant.of(
                     "entries are committed by half of the voters",
                     QUORUM,
@@ -125,12 +125,12 @@ class MutatedCoreTest {
                     "(log.lastIndex())"),
             Mutant.of(
                     "a conflicting entry is not truncated",
-                    MEMBER_LOG,
+                    RAFT_LOG,
                     "truncateFrom(entry.index(), out);",
                     "continue;"),
             Mutant.of(
                     "a resent batch truncates a newer one",
-                    MEMBER_LOG,
+                    RAFT_LOG,
                     "if (terms.termAt(entry.index()) == entry.term()) {",
                     "if (entry.index() < entries.get(entries.size() - 1).index() - 1000) {",
                     "check(index > verifiedIndex,",
@@ -144,8 +144,8 @@ class MutatedCoreTest {
                     "the verified index is not reset when the leader changes",
                     List.of(
                             new Patch(
-                                    STATE, "log.nothingVerified();", ""),
-                            new Patch(MEMBER_LOG, "check(index > verifiedIndex,", "check(true,"))),
+                                    STATE, "log.resetVerified();", ""),
+                            new Patch(RAFT_LOG, "check(index > verifiedIndex,", "check(true,"))),
             Mutant.of(
                     "a leader does not step down without a majority",
                     CORE,
@@ -163,7 +163,7 @@ class MutatedCoreTest {
                     ": true;"),
             Mutant.of(
                     "learners count for the quorum",
-                    LEADERSHIP,
+                    LEADER_STATE,
                     "membership.voters(), voter -> voter.equals(self)",
                     "others(membership).isEmpty() ? membership.voters() : withSelf(), voter -> voter.equals(self)",
                     "private long matchIndexOf(",
@@ -172,24 +172,24 @@ class MutatedCoreTest {
             Mutant.of(
                     "a truncation is not flushed before it is reported",
                     LOG,
-                    "writer.cutAtEnd(); writer.force(); if (promised)",
-                    "writer.cutAtEnd(); if (promised)"),
+                    "writer.truncateToEnd(); writer.fsync(); if (wasDurable)",
+                    "writer.truncateToEnd(); if (wasDurable)"),
             Mutant.of(
                     "a full segment is not flushed before the next one is created",
                     LOG,
-                    "writer.cutAtEnd(); writer.force(); durableIndex = full",
-                    "writer.cutAtEnd(); durableIndex = full"),
+                    "writer.truncateToEnd(); writer.fsync(); durableIndex = sealed",
+                    "writer.truncateToEnd(); durableIndex = sealed"),
             Mutant.of(
                             "durable entries are truncated without an intent file",
                             LOG,
-                            "boolean promised = index <= durableIndex;",
-                            "boolean promised = false;")
+                            "boolean wasDurable = index <= durableIndex;",
+                            "boolean wasDurable = false;")
                     .lastFoundIn(69),
             Mutant.of(
                     "the directory is not synced after creating a segment",
                     RECOVERY,
-                    "file.force(); storage.syncDirectory(); return new SegmentWriter",
-                    "file.force(); return new SegmentWriter"),
+                    "file.flush(); storage.syncDirectory(); return new SegmentWriter",
+                    "file.flush(); return new SegmentWriter"),
             Mutant.of(
                     "recovery trusts the page cache after a failed fsync",
                     RECOVERY,
@@ -198,49 +198,49 @@ class MutatedCoreTest {
             Mutant.of(
                             "recovery leaves a torn tail after the last valid frame",
                             RECOVERY,
-                            "writer.cutAtEnd(); changed = true;",
+                            "writer.truncateToEnd(); changed = true;",
                             "changed = true;")
                     .lastFoundIn(160),
             new Mutant(
                     "a snapshot replaces a log that contains its position, dropping a committed tail",
                     List.of(
                             new Patch(
-                                    SNAPSHOTS, "if (log.agreesAt(position)) {",
+                                    SNAPSHOTS, "if (log.matchesAt(position)) {",
                                     "if (request.offset() < 0) {"),
-                            new Patch(MEMBER_LOG, "check(!agreesAt(position),", "check(true,"))),
+                            new Patch(RAFT_LOG, "check(!matchesAt(position),", "check(true,"))),
             new Mutant(
                     "the log prefix is truncated beyond the commit index",
                     List.of(
                             new Patch(
-                                    MEMBER_LOG,
+                                    RAFT_LOG,
                                     "return Math.min(index, Math.min(commitIndex, durableIndex));",
                                     "return durableIndex;"),
-                            new Patch(MEMBER_LOG, "check(newStart.index() <= commitIndex,", "check(true,"))),
+                            new Patch(RAFT_LOG, "check(newStart.index() <= commitIndex,", "check(true,"))),
             Mutant.of(
                     "a snapshot is acknowledged before it is on disk",
-                    MEMBER_LOG,
+                    RAFT_LOG,
                     "durableIndex = 0; epoch++;",
                     "durableIndex = position.index(); epoch++;"),
             Mutant.of(
                             "the durable index of the old log is applied to a snapshot",
-                            MEMBER_LOG,
+                            RAFT_LOG,
                             "durableIndex = 0; epoch++;",
                             "durableIndex = Math.min(durableIndex, position.index());")
                     .lastFoundIn(225),
             Mutant.of(
                             "the configuration in a snapshot is ignored",
-                            MEMBER_LOG,
+                            RAFT_LOG,
                             "configurations.restartAt(snapshot.configuration());",
                             "")
                     .lastFoundIn(174),
             Mutant.of(
                     "a snapshot omits its last entry",
-                    FOLD,
+                    SNAPSHOT_BUILDER,
                     "stateMachine.apply(entry);",
                     "if (entry.index() < position.index()) { stateMachine.apply(entry); }"),
             Mutant.of(
                     "a snapshot omits the configuration of the previous snapshot",
-                    FOLD,
+                    SNAPSHOT_BUILDER,
                     "configuration = start.configuration();",
                     ""),
             Mutant.of(
@@ -256,19 +256,19 @@ class MutatedCoreTest {
                     .lastFoundIn(192),
             Mutant.of(
                     "no snapshot is sent to a follower that needs deleted entries",
-                    LEADERSHIP,
+                    LEADER_STATE,
                     "sendSnapshot(peer, progress, out);",
                     ""),
             Mutant.of(
                             "a lost snapshot chunk is never resent",
                             PROGRESS,
-                            "snapshotUnanswered = nowMillis - lastHeardMillis > settings.electionTimeoutMillisMin();",
+                            "snapshotPaused = nowMillis - lastActiveMillis > settings.electionTimeoutMillisMin();",
                             "")
                     .lastFoundIn(57),
             Mutant.of(
                     "unwritten entries are not pinned in the cache",
                     CACHE,
-                    "cache.keepFrom(index + 1);",
+                    "cache.pinFrom(index + 1);",
                     ""),
             Mutant.of(
                     "a truncation does not rewind the next offset",

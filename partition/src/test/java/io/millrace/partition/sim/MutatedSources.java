@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * patched and compiled in memory, so the shipped code needs no hooks for planting bugs.
  */
 public final class MutatedSources extends ClassLoader {
-    private static final List<String> OURS = List.of("io.millrace.partition.", "io.millrace.controller.");
+    private static final List<String> RELOADED_PACKAGES = List.of("io.millrace.partition.", "io.millrace.controller.");
     /** The module directories, which are siblings of the working directory. */
     private static final List<String> MODULES = List.of("partition", "controller");
 
@@ -143,7 +143,7 @@ public final class MutatedSources extends ClassLoader {
     /** Loads all classes of the two modules itself, so that unchanged classes link against the patched ones. */
     @Override
     protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
-        if (OURS.stream().noneMatch(name::startsWith)) {
+        if (RELOADED_PACKAGES.stream().noneMatch(name::startsWith)) {
             return super.loadClass(name, resolve);
         }
         synchronized (getClassLoadingLock(name)) {

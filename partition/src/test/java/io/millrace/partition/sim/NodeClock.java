@@ -13,7 +13,7 @@ final class NodeClock {
     /** The rate relative to simulation time. 1,000 is the same speed. */
     private int ratePerMille = PER_MILLE;
 
-    private boolean standing;
+    private boolean frozen;
 
     NodeClock(Timeline timeline) {
         this.timeline = timeline;
@@ -24,31 +24,31 @@ final class NodeClock {
     }
 
     private long nowMicros() {
-        return standing ? shownMicros : shownMicros + (timeline.nowMicros() - sinceMicros) * ratePerMille / PER_MILLE;
+        return frozen ? shownMicros : shownMicros + (timeline.nowMicros() - sinceMicros) * ratePerMille / PER_MILLE;
     }
 
     /** Returns the simulation time at which this clock will show the given value, at its current rate. */
     long worldMicrosAt(long millis) {
-        long left = Math.max(0, millis * 1_000 - nowMicros());
-        return timeline.nowMicros() + (left * PER_MILLE + ratePerMille - 1) / ratePerMille;
+        long remaining = Math.max(0, millis * 1_000 - nowMicros());
+        return timeline.nowMicros() + (remaining * PER_MILLE + ratePerMille - 1) / ratePerMille;
     }
 
     void jump(long micros) {
-        settle();
+        rebase();
         shownMicros += micros;
     }
 
     void runAt(int perMille) {
-        settle();
+        rebase();
         ratePerMille = perMille;
     }
 
-    void stand(boolean stands) {
-        settle();
-        standing = stands;
+    void setFrozen(boolean isFrozen) {
+        rebase();
+        frozen = isFrozen;
     }
 
-    private void settle() {
+    private void rebase() {
         shownMicros = nowMicros();
         sinceMicros = timeline.nowMicros();
     }

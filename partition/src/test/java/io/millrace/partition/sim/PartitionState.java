@@ -1,13 +1,13 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.EntryType;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.replica.PartitionStateMachine;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import java.nio.ByteBuffer;
 
 /** The real partition state machine, combined with a hash of all applied payloads. */
-final class PartitionState implements StateMachine {
+final class PartitionState implements ObservableStateMachine {
     private final PartitionStateMachine producers = new PartitionStateMachine();
     private long appliedIndex;
     private long payloads;

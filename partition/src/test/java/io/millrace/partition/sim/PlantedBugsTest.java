@@ -3,19 +3,19 @@ package io.millrace.partition.sim;
 import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.raft.Configuration;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.HardState;
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.LogPosition;
-import io.millrace.partition.raft.Membership;
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.raft.PlantedRules;
-import io.millrace.partition.raft.RaftCore;
-import io.millrace.partition.raft.RaftSettings;
-import io.millrace.partition.raft.TermHistory;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.core.BrokenRules;
+import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.TermHistory;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;
@@ -41,20 +41,20 @@ class PlantedBugsTest {
     /** By default, a search stops at the first seed that detects the bug. */
     private static final boolean ALL_SEEDS = Boolean.getBoolean("millrace.sim.bugs.all");
 
-    static final Set<Property> NOTICED_BY_NO_USER = EnumSet.of(
-            Property.TERM_RISES,
-            Property.ONE_VOTE_A_TERM,
+    static final Set<Property> INTERNAL_PROPERTIES = EnumSet.of(
+            Property.MONOTONIC_TERM,
+            Property.ONE_VOTE_PER_TERM,
             Property.MAJORITY_DURABLE,
-            Property.COMMITTED_IS_NOT_CUT,
-            Property.CHANGES_IN_TURN,
-            Property.CONFIGURATION_OF_LOG,
-            Property.MESSAGES_ARE_TRUE,
+            Property.COMMITTED_IS_NOT_TRUNCATED,
+            Property.ONE_CHANGE_AT_A_TIME,
+            Property.CONFIGURATION_MATCHES_LOG,
+            Property.MESSAGES_MATCH_DISK,
             Property.ELECTED_BY_MAJORITY,
             Property.COMMITS_BY_OWN_TERM,
-            Property.LEADER_HEARS_MAJORITY,
-            Property.DISK_KEEPS);
+            Property.CHECK_QUORUM,
+            Property.LOG_DURABILITY);
 
-    record PlantedBug(String name, Conduct conduct) {
+    record PlantedBug(String name, ShellBehavior behavior) {
         @Override
         public String toString() {
             return name;
@@ -65,24 +65,24 @@ class PlantedBugsTest {
      * Only internal checks detect this bug. Two leaders in one term need three rare events, which happens once in
      * thousands of seeds.
      */
-    private static final String SEEN_FROM_INSIDE_ONLY = "a vote is lost in a crash";
+    private static final String LOST_VOTE = "a vote is lost in a crash";
 
     /** Ongaro's correction of 2015. The bug needs a group of four, three leaders, and two precisely timed changes. */
-    private static final String TWO_LEADERS_CHANGE =
+    private static final String EARLY_MEMBERSHIP_CHANGE =
             "a leader changes the membership before an entry of its term is committed";
 
     /** The seeds that last exposed the rarest bugs; see {@link BugHunt#seeds}. */
     private static final Map<String, Integer> LIKELY_SEEDS =
-            Map.of(SEEN_FROM_INSIDE_ONLY, 102, "a lease is measured with a clock that stops during a pause", 241);
+            Map.of(LOST_VOTE, 102, "a lease is measured with a clock that stops during a pause", 241);
 
     static final List<PlantedBug> BUGS = List.of(
-            new PlantedBug("messages are sent before the hard state is durable", new Conduct() {
+            new PlantedBug("messages are sent before the hard state is durable", new ShellBehavior() {
                 @Override
                 boolean waitsForHardState() {
                     return false;
                 }
             }),
-            new PlantedBug(SEEN_FROM_INSIDE_ONLY, new Conduct() {
+            new PlantedBug(LOST_VOTE, new ShellBehavior() {
                 @Override
                 HardState recovered(HardState durable) {
                     return new HardState(
@@ -93,31 +93,31 @@ class PlantedBugsTest {
                             durable.configurations());
                 }
             }),
-            new PlantedBug("entries are reported durable before they are synced", new Conduct() {
+            new PlantedBug("entries are reported durable before they are synced", new ShellBehavior() {
                 @Override
                 boolean reportsBeforeSync() {
                     return true;
                 }
             }),
-            new PlantedBug("a sync does nothing", new Conduct() {
+            new PlantedBug("a sync does nothing", new ShellBehavior() {
                 @Override
                 boolean syncs() {
                     return false;
                 }
             }),
-            new PlantedBug("a truncation is not applied to the disk", new Conduct() {
+            new PlantedBug("a truncation is not applied to the disk", new ShellBehavior() {
                 @Override
-                OptionalLong cut(OptionalLong truncateFrom) {
+                OptionalLong truncation(OptionalLong truncateFrom) {
                     return OptionalLong.empty();
                 }
             }),
-            new PlantedBug("truncated entries are reported durable", new Conduct() {
+            new PlantedBug("truncated entries are reported durable", new ShellBehavior() {
                 @Override
                 Input.Durable reported(Shell shell, Input.Durable durable) {
                     return new Input.Durable(shell.core().logEpoch(), durable.position());
                 }
             }),
-            new PlantedBug("a payload is occasionally corrupted in transit", new Conduct() {
+            new PlantedBug("a payload is occasionally corrupted in transit", new ShellBehavior() {
                 @Override
                 Message incoming(Shell shell, Message message) {
                     return message instanceof Message.AppendRequest append
@@ -126,31 +126,31 @@ class PlantedBugsTest {
                             : message;
                 }
             }),
-            new PlantedBug("a state machine applies uncommitted entries", new Conduct() {
+            new PlantedBug("a state machine applies uncommitted entries", new ShellBehavior() {
                 @Override
                 long applyUpTo(long commitIndex, long lastIndex) {
                     return lastIndex;
                 }
             }),
-            new PlantedBug("a client is acknowledged when the leader appends its entry", new Conduct() {
+            new PlantedBug("a client is acknowledged when the leader appends its entry", new ShellBehavior() {
                 @Override
                 boolean acknowledgesWhenAppended() {
                     return true;
                 }
             }),
-            new PlantedBug("a client is acknowledged when its index is committed, even by another leader", new Conduct() {
+            new PlantedBug("a client is acknowledged when its index is committed, even by another leader", new ShellBehavior() {
                 @Override
                 boolean abandonsWhenDeposed() {
                     return false;
                 }
             }),
-            new PlantedBug("a leader serves before its own first entry is committed", new Conduct() {
+            new PlantedBug("a leader serves before its own first entry is committed", new ShellBehavior() {
                 @Override
                 boolean servesOnlyAfterOwnEntry() {
                     return false;
                 }
             }),
-            new PlantedBug("offsets continue from the high watermark instead of the log end", new Conduct() {
+            new PlantedBug("offsets continue from the high watermark instead of the log end", new ShellBehavior() {
                 @Override
                 long firstOffset(long logEndOffset, long highWatermark) {
                     return highWatermark;
@@ -161,7 +161,7 @@ class PlantedBugsTest {
                     return false;
                 }
             }),
-            new PlantedBug("entries are applied out of order", new Conduct() {
+            new PlantedBug("entries are applied out of order", new ShellBehavior() {
                 @Override
                 List<Entry> applied(List<Entry> entries) {
                     List<Entry> applied = new ArrayList<>(entries);
@@ -174,13 +174,13 @@ class PlantedBugsTest {
                     return applied;
                 }
             }),
-            new PlantedBug("a deposed leader sends entries from a delayed read", new Conduct() {
+            new PlantedBug("a deposed leader sends entries from a delayed read", new ShellBehavior() {
                 @Override
                 boolean maySend(boolean leadsInTermOfRead) {
                     return true;
                 }
             }),
-            new PlantedBug("a vote is granted regardless of the candidate's log", new Conduct() {
+            new PlantedBug("a vote is granted regardless of the candidate's log", new ShellBehavior() {
                 @Override
                 Message incoming(Shell shell, Message message) {
                     LogPosition best = new LogPosition(Long.MAX_VALUE, Long.MAX_VALUE);
@@ -192,7 +192,7 @@ class PlantedBugsTest {
                     return message;
                 }
             }),
-            new PlantedBug("entries are appended without the log matching check", new Conduct() {
+            new PlantedBug("entries are appended without the log matching check", new ShellBehavior() {
                 @Override
                 Message incoming(Shell shell, Message message) {
                     return message instanceof Message.AppendRequest append
@@ -204,7 +204,7 @@ class PlantedBugsTest {
                             : message;
                 }
             }),
-            new PlantedBug("a follower acknowledges its whole log instead of the verified part", new Conduct() {
+            new PlantedBug("a follower acknowledges its whole log instead of the verified part", new ShellBehavior() {
                 @Override
                 Message outgoing(Shell shell, Message message) {
                     return message instanceof Message.AppendAccepted accepted
@@ -217,33 +217,33 @@ class PlantedBugsTest {
                             : message;
                 }
             }),
-            new PlantedBug("learners count for the quorum", new Conduct() {
+            new PlantedBug("learners count for the quorum", new ShellBehavior() {
                 @Override
                 Message incoming(Shell shell, Message message) {
-                    Membership present = shell.core().membership();
-                    NodeId someVoter = present.voters().stream()
+                    Membership current = shell.core().membership();
+                    NodeId someVoter = current.voters().stream()
                             .filter(voter -> !voter.equals(shell.id()))
                             .findFirst()
                             .orElse(shell.id());
                     if (message instanceof Message.AppendAccepted accepted
-                            && present.learners().contains(message.from())) {
+                            && current.learners().contains(message.from())) {
                         shell.deliver(new Input.Received(new Message.AppendAccepted(
                                 someVoter,
                                 accepted.to(),
                                 accepted.term(),
                                 accepted.matchIndex(),
-                                present.incarnationOf(someVoter))));
+                                current.incarnationOf(someVoter))));
                     }
                     return message;
                 }
             }),
-            new PlantedBug("a member that lost its disk votes immediately", new Conduct() {
+            new PlantedBug("a member that lost its disk votes immediately", new ShellBehavior() {
                 @Override
-                HardState rebuilt(HardState anew) {
-                    return new HardState(anew.term(), anew.vote(), anew.incarnation(), false, List.of());
+                HardState rebuilt(HardState recovering) {
+                    return new HardState(recovering.term(), recovering.vote(), recovering.incarnation(), false, List.of());
                 }
             }),
-            new PlantedBug(TWO_LEADERS_CHANGE, new Conduct() {
+            new PlantedBug(EARLY_MEMBERSHIP_CHANGE, new ShellBehavior() {
                 @Override
                 RaftCore core(
                         NodeId self,
@@ -253,34 +253,34 @@ class PlantedBugsTest {
                         TermHistory log,
                         Random random,
                         long nowMillis) {
-                    return PlantedRules.changingTooEarly(self, atStart, settings, hardState, log, random, nowMillis);
+                    return BrokenRules.changingTooEarly(self, atStart, settings, hardState, log, random, nowMillis);
                 }
             }),
-            new PlantedBug("append rejections are never sent", new Conduct() {
+            new PlantedBug("append rejections are never sent", new ShellBehavior() {
                 @Override
                 boolean sends(Message message) {
                     return !(message instanceof Message.AppendRejected);
                 }
             }),
-            new PlantedBug("a leader serves reads without confirming its leadership", new Conduct() {
+            new PlantedBug("a leader serves reads without confirming its leadership", new ShellBehavior() {
                 @Override
                 boolean confirmsLeadership() {
                     return false;
                 }
             }),
-            new PlantedBug("a lease is measured with a clock that stops during a pause", new Conduct() {
+            new PlantedBug("a lease is measured with a clock that stops during a pause", new ShellBehavior() {
                 @Override
                 boolean clockCountsPauses() {
                     return false;
                 }
             }),
-            new PlantedBug("a quiesced follower is not notified that its leader is gone", new Conduct() {
+            new PlantedBug("a quiesced follower is not notified that its leader is gone", new ShellBehavior() {
                 @Override
                 boolean detectsFailures() {
                     return false;
                 }
             }),
-            new PlantedBug("pre-vote responses are never sent", new Conduct() {
+            new PlantedBug("pre-vote responses are never sent", new ShellBehavior() {
                 @Override
                 boolean sends(Message message) {
                     return !(message instanceof Message.PreVoteResponse);
@@ -289,7 +289,7 @@ class PlantedBugsTest {
 
     static final List<PlantedBug> NOTICEABLE_BUGS = BUGS.stream()
             .filter(bug ->
-                    !bug.name().equals(SEEN_FROM_INSIDE_ONLY) && !bug.name().equals(TWO_LEADERS_CHANGE))
+                    !bug.name().equals(LOST_VOTE) && !bug.name().equals(EARLY_MEMBERSHIP_CHANGE))
             .toList();
 
     private static Message withFirstPayloadChanged(Message.AppendRequest append) {
@@ -322,7 +322,7 @@ class PlantedBugsTest {
     @ParameterizedTest(name = "{0}")
     @FieldSource("NOTICEABLE_BUGS")
     void bugIsDetectedWithUserVisibleChecksOnly(PlantedBug bug) {
-        assertThat(hunt(bug, NOTICED_BY_NO_USER))
+        assertThat(hunt(bug, INTERNAL_PROPERTIES))
                 .as("the violations found within %s seeds", SEEDS)
                 .isNotEmpty();
     }
@@ -332,9 +332,9 @@ class PlantedBugsTest {
         long last = 0;
         for (long seed : BugHunt.seeds(LIKELY_SEEDS.getOrDefault(bug.name(), 1), SEEDS)) {
             last = seed;
-            Property broken = BugHunt.propertyBrokenBy(bug.conduct(), unchecked, seed, EVENTS);
-            if (broken != null) {
-                found.merge(broken, 1, Integer::sum);
+            Property violated = BugHunt.violatedProperty(bug.behavior(), unchecked, seed, EVENTS);
+            if (violated != null) {
+                found.merge(violated, 1, Integer::sum);
                 if (!ALL_SEEDS) {
                     break;
                 }

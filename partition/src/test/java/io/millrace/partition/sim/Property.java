@@ -12,22 +12,22 @@ public enum Property {
     /** A new leader has every entry that was committed in an earlier term. */
     LEADER_COMPLETENESS,
     /** Committed entries never change, and no value is committed twice. */
-    COMMITTED_STAYS,
+    COMMITTED_IS_IMMUTABLE,
     /** All members that have applied the log up to an index have the same state. */
     STATE_MACHINE_SAFETY,
     /** An acknowledged record is committed at its offset. */
-    ACKNOWLEDGED_STAYS,
+    ACKNOWLEDGED_IS_COMMITTED,
     /** A serving leader's high watermark covers everything that was acknowledged in earlier terms. */
     ACKNOWLEDGED_IS_READABLE,
     /** Committed records have consecutive offsets starting at 0, and no offset is reused. */
-    OFFSETS_ARE_DENSE,
+    CONTIGUOUS_OFFSETS,
     /** Log reads return what was written, and clients read only committed records at their offsets. */
-    READS_ARE_TRUE,
+    READ_INTEGRITY,
     /**
      * A snapshot matches the committed entries up to its position, and never replaces a log that contains that
      * position.
      */
-    SNAPSHOTS_ARE_TRUE,
+    SNAPSHOT_INTEGRITY,
     /** Each append and read appears to take effect atomically between its request and its response. */
     LINEARIZABLE,
     /**
@@ -37,41 +37,41 @@ public enum Property {
     LIVENESS,
 
     /** A controller's proposals have no effect once another controller has taken over. */
-    CONTROLLERS_IN_TURN,
+    CONTROLLER_FENCING,
     /** No two current or target replicas of a partition are on the same broker. */
-    REPLICAS_ARE_APART,
+    DISTINCT_REPLICA_BROKERS,
     /** A broker never deletes a replica that is a voter in its group. */
-    VOTERS_ARE_KEPT,
+    VOTERS_ARE_NOT_DELETED,
 
     /** The persisted term never decreases. */
-    TERM_RISES,
+    MONOTONIC_TERM,
     /** No member votes for two candidates in one term, even across crashes. */
-    ONE_VOTE_A_TERM,
+    ONE_VOTE_PER_TERM,
     /** A leader has the votes of a majority, and each vote is on its voter's disk. */
     ELECTED_BY_MAJORITY,
     /** A leader steps down if no majority responds for two election timeouts. */
-    LEADER_HEARS_MAJORITY,
+    CHECK_QUORUM,
     /** If slow disks are the only fault, the leader changes only through a leadership transfer. */
-    SLOW_DISKS_DEPOSE_NOBODY,
+    STABLE_LEADER_WITH_SLOW_DISKS,
     /** A leader commits by counting replicas only for entries of its own term (Raft dissertation §3.6.2). */
     COMMITS_BY_OWN_TERM,
     /** Committed entries are on the disks of a majority of the voters. */
     MAJORITY_DURABLE,
     /** No member loses or truncates a committed entry. */
-    COMMITTED_IS_NOT_CUT,
+    COMMITTED_IS_NOT_TRUNCATED,
     /**
      * A reopened log has all flushed entries and none that were never written. Corruption is detected, with no false
      * positives.
      */
-    DISK_KEEPS,
+    LOG_DURABILITY,
     /** A message claims only state that is on its sender's disk. */
-    MESSAGES_ARE_TRUE,
+    MESSAGES_MATCH_DISK,
     /** A leader changes the membership only after an entry of its term and all earlier changes are committed. */
-    CHANGES_IN_TURN,
+    ONE_CHANGE_AT_A_TIME,
     /** A member uses the last configuration in its log, including after a restart. */
-    CONFIGURATION_OF_LOG,
+    CONFIGURATION_MATCHES_LOG,
     /** No queue grows without limit. */
     BOUNDED,
     /** No member detects a violation of its own invariants. */
-    OWN_INVARIANTS
+    INTERNAL_INVARIANTS
 }

@@ -1,19 +1,19 @@
 package io.millrace.partition.sim;
 
 import com.google.errorprone.annotations.FormatMethod;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.EntryType;
-import io.millrace.partition.raft.HardState;
-import io.millrace.partition.raft.LogPosition;
-import io.millrace.partition.raft.Membership;
-import io.millrace.partition.raft.MembershipCodec;
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.raft.Output;
-import io.millrace.partition.raft.Role;
-import io.millrace.partition.raft.Snapshot;
-import io.millrace.partition.raft.SnapshotCodec;
-import io.millrace.partition.raft.SnapshotId;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.membership.MembershipCodec;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.snapshot.SnapshotCodec;
+import io.millrace.partition.raft.snapshot.SnapshotId;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -33,18 +33,18 @@ import java.util.stream.Stream;
  * check.
  */
 final class SafetyChecks {
-    private record Life(NodeId node, int life) {}
+    private record MemberRun(NodeId node, int run) {}
 
     /**
      * An entry that some member has appended.
      *
      * @param chain the hash of the log up to this entry
      */
-    private record Known(Entry entry, long chain) {}
+    private record AppendedEntry(Entry entry, long chain) {}
 
-    private record BallotPaper(NodeId voter, long incarnation, long term) {}
+    private record VoteKey(NodeId voter, long incarnation, long term) {}
 
-    private record Ballot(NodeId voter, NodeId candidate, long term) {}
+    private record Vote(NodeId voter, NodeId candidate, long term) {}
 
     /**
      * A committed entry.
@@ -56,12 +56,12 @@ final class SafetyChecks {
     private final World world;
     private final Set<Property> unchecked;
 
-    private final Map<Long, Life> leaderOfTerm = new HashMap<>();
-    private final Map<BallotPaper, NodeId> votes = new HashMap<>();
-    private final Set<Ballot> ballots = new HashSet<>();
+    private final Map<Long, MemberRun> leaderOfTerm = new HashMap<>();
+    private final Map<VoteKey, NodeId> votes = new HashMap<>();
+    private final Set<Vote> durableVotes = new HashSet<>();
     private final Map<NodeId, Long> durableTerm = new HashMap<>();
-    /** Every entry that any member has ever appended, keyed by {@link #placeOf}. */
-    private final Map<Long, Known> entries = new HashMap<>();
+    /** Every entry that any member has ever appended, keyed by {@link #keyOf}. */
+    private final Map<Long, AppendedEntry> entries = new HashMap<>();
     /** The chain hashes of each member's current log, at index - 1. */
     private final TreeMap<NodeId, LongList> logs = new TreeMap<>();
 
@@ -70,7 +70,7 @@ final class SafetyChecks {
     private final NavigableMap<Long, Membership> committedConfigurations = new TreeMap<>();
 
     /** The highest index that each member has acknowledged in each term. */
-    private final Map<NodeId, NavigableMap<Long, Long>> promised = new HashMap<>();
+    private final Map<NodeId, NavigableMap<Long, Long>> acknowledged = new HashMap<>();
 
     private final Map<NodeId, Long> commitIndex = new HashMap<>();
     private final ArrayList<Committed> committed = new ArrayList<>();
@@ -93,20 +93,20 @@ final class SafetyChecks {
     }
 
     @FormatMethod
-    void check(boolean holds, Property property, String otherwise, Object... arguments) {
-        if (!holds && !unchecked.contains(property)) {
-            throw new SimulationFailure(property, String.format(otherwise, arguments));
+    void check(boolean condition, Property property, String messageFormat, Object... arguments) {
+        if (!condition && !unchecked.contains(property)) {
+            throw new SimulationFailure(property, String.format(messageFormat, arguments));
         }
     }
 
     // Elections
 
-    void roleChanged(NodeId node, int life, Output.RoleChange change) {
+    void roleChanged(NodeId node, int run, Output.RoleChange change) {
         if (change.role() != Role.LEADER) {
             return;
         }
-        Life now = new Life(node, life);
-        Life before = leaderOfTerm.putIfAbsent(change.term(), now);
+        MemberRun now = new MemberRun(node, run);
+        MemberRun before = leaderOfTerm.putIfAbsent(change.term(), now);
         check(
                 before == null || before.equals(now),
                 Property.ELECTION_SAFETY,
@@ -120,7 +120,7 @@ final class SafetyChecks {
         }
         Membership membership = latestIn(configurationsOf(node));
         long voters = membership.voters().stream()
-                .filter(voter -> ballots.contains(new Ballot(voter, node, change.term())))
+                .filter(voter -> durableVotes.contains(new Vote(voter, node, change.term())))
                 .count();
         check(
                 voters >= membership.quorum(),
@@ -144,7 +144,7 @@ final class SafetyChecks {
         Long before = durableTerm.put(node, state.term());
         check(
                 before == null || before <= state.term(),
-                Property.TERM_RISES,
+                Property.MONOTONIC_TERM,
                 "%s had term %s on disk and now has term %s",
                 node,
                 before,
@@ -154,11 +154,11 @@ final class SafetyChecks {
 
     private void voted(NodeId voter, HardState state, NodeId candidate) {
         long term = state.term();
-        ballots.add(new Ballot(voter, candidate, term));
-        NodeId before = votes.putIfAbsent(new BallotPaper(voter, state.incarnation(), term), candidate);
+        durableVotes.add(new Vote(voter, candidate, term));
+        NodeId before = votes.putIfAbsent(new VoteKey(voter, state.incarnation(), term), candidate);
         check(
                 before == null || before.equals(candidate),
-                Property.ONE_VOTE_A_TERM,
+                Property.ONE_VOTE_PER_TERM,
                 "%s voted for %s and %s in term %s",
                 voter,
                 before,
@@ -177,42 +177,42 @@ final class SafetyChecks {
         }
         check(
                 message.term() <= durable.term(),
-                Property.MESSAGES_ARE_TRUE,
+                Property.MESSAGES_MATCH_DISK,
                 "%s has term %s on disk and sends %s",
                 sender.id(),
                 durable.term(),
                 Trace.describe(message));
         if (message instanceof Message.VoteRequest) {
-            hasVotedFor(sender.id(), durable, message);
+            checkVoteIsDurable(sender.id(), durable, message);
         } else if (message instanceof Message.VoteResponse response && response.granted()) {
-            hasVotedFor(message.to(), durable, message);
+            checkVoteIsDurable(message.to(), durable, message);
             voted(sender.id(), durable, message.to());
         } else if (message instanceof Message.AppendAccepted accepted) {
-            hasOnDisk(sender, accepted);
+            checkAcknowledgedIsDurable(sender, accepted);
         }
     }
 
-    private void hasVotedFor(NodeId candidate, HardState durable, Message message) {
+    private void checkVoteIsDurable(NodeId candidate, HardState durable, Message message) {
         check(
                 durable.term() == message.term() && durable.vote().equals(Optional.of(candidate)),
-                Property.MESSAGES_ARE_TRUE,
+                Property.MESSAGES_MATCH_DISK,
                 "%s has %s on disk and sends %s",
                 message.from(),
                 durable,
                 Trace.describe(message));
     }
 
-    private void hasOnDisk(Shell sender, Message.AppendAccepted accepted) {
+    private void checkAcknowledgedIsDurable(Shell sender, Message.AppendAccepted accepted) {
         List<Entry> disk = sender.member.disk.synced();
         long index = accepted.matchIndex();
         check(
                 index == 0 || (index <= disk.size() && disk.get((int) index - 1).equals(sender.entryAt(index))),
-                Property.MESSAGES_ARE_TRUE,
+                Property.MESSAGES_MATCH_DISK,
                 "%s acknowledges index %s, but its %s entries on disk do not include that entry",
                 sender.id(),
                 index,
                 disk.size());
-        promised(sender.id(), accepted.term(), index);
+        recordAcknowledged(sender.id(), accepted.term(), index);
     }
 
     // Logs
@@ -221,13 +221,13 @@ final class SafetyChecks {
         return logs.computeIfAbsent(node, n -> new LongList());
     }
 
-    private static long placeOf(Entry entry) {
+    private static long keyOf(Entry entry) {
         return entry.term() << 32 | entry.index();
     }
 
     void started(NodeId node, List<Entry> found) {
         commitIndex.put(node, 0L);
-        logOf(node).cutTo(0);
+        logOf(node).truncate(0);
         configurationsOf(node).clear();
         appended(node, found);
     }
@@ -244,7 +244,7 @@ final class SafetyChecks {
                         .computeIfAbsent(entry.index(), index -> new LinkedHashSet<>())
                         .add(configuration);
             }
-            Known known = entries.putIfAbsent(placeOf(entry), new Known(entry, chain));
+            AppendedEntry known = entries.putIfAbsent(keyOf(entry), new AppendedEntry(entry, chain));
             check(
                     known == null || known.chain() == chain,
                     Property.LOG_MATCHING,
@@ -255,15 +255,15 @@ final class SafetyChecks {
         }
     }
 
-    void cut(NodeId node, long fromIndex) {
-        logOf(node).cutTo(fromIndex - 1);
+    void truncated(NodeId node, long fromIndex) {
+        logOf(node).truncate(fromIndex - 1);
         configurationsOf(node).tailMap(fromIndex, true).clear();
     }
 
     void diskLost(NodeId node) {
         durableTerm.remove(node);
-        promised.remove(node);
-        logOf(node).cutTo(0);
+        acknowledged.remove(node);
+        logOf(node).truncate(0);
         configurationsOf(node).clear();
     }
 
@@ -271,7 +271,7 @@ final class SafetyChecks {
     void deletes(NodeId node) {
         check(
                 !latestIn(committedConfigurations).isVoter(node),
-                Property.VOTERS_ARE_KEPT,
+                Property.VOTERS_ARE_NOT_DELETED,
                 "the log of %s is deleted, but it is a voter in %s: %s",
                 node,
                 world.name,
@@ -290,14 +290,14 @@ final class SafetyChecks {
      * Checks that a member uses the last configuration in its log. A recovering member is exempt, because it may have
      * lost its journal but not its log.
      */
-    void hasConfigurationOfItsLog(Shell shell) {
+    void checkConfigurationMatchesLog(Shell shell) {
         if (!shell.core().isRecovered()) {
             return;
         }
         Membership expected = latestIn(configurationsOf(shell.id()));
         check(
                 shell.core().membership().equals(expected),
-                Property.CONFIGURATION_OF_LOG,
+                Property.CONFIGURATION_MATCHES_LOG,
                 "%s uses the membership %s, but its log has %s",
                 shell.id(),
                 shell.core().membership(),
@@ -305,14 +305,14 @@ final class SafetyChecks {
     }
 
     /** Checks a membership change before its entry is appended. */
-    void changeBegun(Shell leader, List<Entry> appended) {
+    void changeStarted(Shell leader, List<Entry> appended) {
         long commitIndex = leader.core().commitIndex();
         boolean inTerm = commitIndex > 0
                 && leader.entryAt(commitIndex).term() == leader.core().term();
         NavigableMap<Long, Membership> before = configurationsOf(leader.id());
         check(
                 inTerm && (before.isEmpty() || before.lastKey() <= commitIndex),
-                Property.CHANGES_IN_TURN,
+                Property.ONE_CHANGE_AT_A_TIME,
                 "leader %s of term %s with commit index %s changes the membership with %s",
                 leader.id(),
                 leader.core().term(),
@@ -321,7 +321,7 @@ final class SafetyChecks {
     }
 
     private Membership latestIn(NavigableMap<Long, Membership> byIndex) {
-        return byIndex.isEmpty() ? world.founding() : byIndex.lastEntry().getValue();
+        return byIndex.isEmpty() ? world.bootstrapMembership() : byIndex.lastEntry().getValue();
     }
 
     /**
@@ -332,11 +332,11 @@ final class SafetyChecks {
     Stream<Membership> possibleConfigurations() {
         Stream<Membership> appended = appendedConfigurations.tailMap((long) committed.size(), false).values().stream()
                 .flatMap(Set::stream);
-        Stream<Membership> begun = world.members.values().stream()
-                .map(Member::shell)
+        Stream<Membership> started = world.members.values().stream()
+                .map(SimulatedMember::shell)
                 .filter(Objects::nonNull)
                 .map(shell -> shell.core().membership());
-        return Stream.of(Stream.of(latestIn(committedConfigurations)), appended, begun)
+        return Stream.of(Stream.of(latestIn(committedConfigurations)), appended, started)
                 .flatMap(each -> each);
     }
 
@@ -360,10 +360,10 @@ final class SafetyChecks {
 
     /** Checks an entry that a member has read from its cache or its files. */
     void read(NodeId node, Entry entry) {
-        Known known = entries.get(placeOf(entry));
+        AppendedEntry known = entries.get(keyOf(entry));
         check(
                 known != null && known.entry().equals(entry),
-                Property.READS_ARE_TRUE,
+                Property.READ_INTEGRITY,
                 "%s read an entry %s of term %s that differs from the one written",
                 node,
                 entry.index(),
@@ -374,28 +374,28 @@ final class SafetyChecks {
      * Checks entries that are truncated from a disk. A member in an earlier term may truncate a committed entry if it
      * has not acknowledged it in the committing term or later.
      */
-    void diskCut(NodeId node, List<Entry> entries) {
+    void truncatedOnDisk(NodeId node, List<Entry> entries) {
         for (Entry entry : entries) {
             check(
                     entry.index() > committed.size()
                             || !committedAt(entry.index()).entry().equals(entry)
-                            || !hasPromised(
+                            || !hasAcknowledged(
                                     node,
                                     entry.index(),
                                     committedAt(entry.index()).byTerm()),
-                    Property.COMMITTED_IS_NOT_CUT,
+                    Property.COMMITTED_IS_NOT_TRUNCATED,
                     "%s truncates committed entry %s from its disk",
                     node,
                     entry.index());
         }
     }
 
-    private void promised(NodeId node, long term, long index) {
-        promised.computeIfAbsent(node, n -> new TreeMap<>()).merge(term, index, Math::max);
+    private void recordAcknowledged(NodeId node, long term, long index) {
+        acknowledged.computeIfAbsent(node, n -> new TreeMap<>()).merge(term, index, Math::max);
     }
 
-    private boolean hasPromised(NodeId node, long index, long sinceTerm) {
-        return promised.getOrDefault(node, new TreeMap<>()).tailMap(sinceTerm, true).values().stream()
+    private boolean hasAcknowledged(NodeId node, long index, long sinceTerm) {
+        return acknowledged.getOrDefault(node, new TreeMap<>()).tailMap(sinceTerm, true).values().stream()
                 .anyMatch(upTo -> upTo >= index);
     }
 
@@ -409,11 +409,11 @@ final class SafetyChecks {
         NodeId node = by.id();
         Long before = commitIndex.put(node, upTo);
         long from = before == null ? 0 : before;
-        check(upTo >= from, Property.COMMITTED_STAYS, "commit index of %s went from %s to %s", node, from, upTo);
+        check(upTo >= from, Property.COMMITTED_IS_IMMUTABLE, "commit index of %s went from %s to %s", node, from, upTo);
         LongList log = logOf(node);
-        check(upTo <= log.size(), Property.COMMITTED_STAYS, "%s commits index %s, but has only %s entries", node, upTo, log.size());
+        check(upTo <= log.size(), Property.COMMITTED_IS_IMMUTABLE, "%s commits index %s, but has only %s entries", node, upTo, log.size());
         check(
-                !by.believesToLead() || by.entryAt(upTo).term() == by.core().term(),
+                !by.considersItselfLeader() || by.entryAt(upTo).term() == by.core().term(),
                 Property.COMMITS_BY_OWN_TERM,
                 "leader %s of term %s commits up to entry %s, which is from an earlier term",
                 node,
@@ -424,7 +424,7 @@ final class SafetyChecks {
             if (index <= committed.size()) {
                 check(
                         committedAt(index).chain() == chain,
-                        Property.COMMITTED_STAYS,
+                        Property.COMMITTED_IS_IMMUTABLE,
                         "entry %s was committed in term %s, but %s commits a different entry in term %s",
                         index,
                         committedAt(index).byTerm(),
@@ -438,7 +438,7 @@ final class SafetyChecks {
 
     private void committedFirst(Shell by, Entry entry, long chain) {
         committed.add(new Committed(entry, chain, by.core().term()));
-        promised(by.id(), by.core().term(), entry.index());
+        recordAcknowledged(by.id(), by.core().term(), entry.index());
         if (entry.type() == EntryType.DATA) {
             world.history.committed(entry.index(), entry.payload());
         }
@@ -457,7 +457,7 @@ final class SafetyChecks {
     }
 
     /** Checks the state after applying an entry or restoring a snapshot. */
-    void applied(NodeId node, StateMachine state) {
+    void applied(NodeId node, ObservableStateMachine state) {
         long index = state.appliedIndex();
         Long before = applied.putIfAbsent(index, state.hash());
         check(
@@ -481,7 +481,7 @@ final class SafetyChecks {
         check(
                 position.index() <= committed.size()
                         && committedAt(position.index()).entry().position().equals(position),
-                Property.SNAPSHOTS_ARE_TRUE,
+                Property.SNAPSHOT_INTEGRITY,
                 "%s has a snapshot at %s, which is not committed",
                 node,
                 position);
@@ -489,7 +489,7 @@ final class SafetyChecks {
         check(
                 snapshot.configuration().membership().equals(latestIn(configured))
                         && snapshot.nextOffset() == offsetAfter.get(position.index() - 1),
-                Property.SNAPSHOTS_ARE_TRUE,
+                Property.SNAPSHOT_INTEGRITY,
                 "%s has the snapshot %s, which does not match the committed offsets or the membership %s",
                 node,
                 snapshot,
@@ -498,12 +498,12 @@ final class SafetyChecks {
         SnapshotId others = snapshots.putIfAbsent(position, id);
         check(
                 others == null || others.equals(id),
-                Property.SNAPSHOTS_ARE_TRUE,
+                Property.SNAPSHOT_INTEGRITY,
                 "%s has the snapshot %s, but another member has %s",
                 node,
                 id,
                 others);
-        StateMachine restored = world.stateMachines.get();
+        ObservableStateMachine restored = world.stateMachines.get();
         restored.restore(snapshot.state());
         applied(node, restored);
     }
@@ -515,11 +515,11 @@ final class SafetyChecks {
         LongList log = logOf(node);
         check(
                 log.size() < index || log.get(index - 1) != committedAt(index).chain(),
-                Property.SNAPSHOTS_ARE_TRUE,
+                Property.SNAPSHOT_INTEGRITY,
                 "%s discards a log that contains the snapshot position %s",
                 node,
                 index);
-        log.cutTo(0);
+        log.truncate(0);
         committed.subList(0, (int) index).forEach(entry -> log.add(entry.chain()));
         configurationsOf(node).clear();
         configurationsOf(node).putAll(committedConfigurations.headMap(index, true));
@@ -566,8 +566,8 @@ final class SafetyChecks {
     }
 
     /** Checks that all queues are bounded. Called after each event. */
-    void areBounded() {
-        for (Member member : world.members.values()) {
+    void checkBounded() {
+        for (SimulatedMember member : world.members.values()) {
             Shell shell = member.shell();
             String overflow = shell == null ? null : shell.partition().overflow();
             if (overflow != null) {

@@ -1,7 +1,7 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.log.LogSettings;
-import io.millrace.partition.raft.RaftSettings;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.SplittableRandom;
 
 /**
@@ -18,7 +18,7 @@ record Scenario(
         long seed,
         int size,
         int learners,
-        Faults faults,
+        FaultProfile faults,
         RaftSettings settings,
         LogSettings log,
         int cacheBytesMax,
@@ -32,18 +32,18 @@ record Scenario(
 
     static Scenario ofSeed(long seed, int size) {
         SplittableRandom random = new SplittableRandom(seed);
-        Faults faults = Faults.MIXES.get(random.nextInt(Faults.MIXES.size()));
+        FaultProfile faults = FaultProfile.PROFILES.get(random.nextInt(FaultProfile.PROFILES.size()));
         long commitNoticeMillis = new long[] {0, 10, 50}[random.nextInt(3)];
-        RaftSettings roomy = RaftSettings.DEFAULT;
+        RaftSettings defaults = RaftSettings.DEFAULT;
         RaftSettings settings = new RaftSettings(
-                        roomy.heartbeatMillis(),
-                        roomy.electionTimeoutMillisMin(),
+                        defaults.heartbeatMillis(),
+                        defaults.electionTimeoutMillisMin(),
                         // a narrow range causes many split votes
-                        random.nextBoolean() ? roomy.electionTimeoutMillisMax() : 520,
+                        random.nextBoolean() ? defaults.electionTimeoutMillisMax() : 520,
                         commitNoticeMillis,
-                        random.nextBoolean() ? roomy.appendBytesMax() : 200 + random.nextInt(800),
-                        random.nextBoolean() ? roomy.inflightBytesMax() : 400 + random.nextInt(2_400),
-                        random.nextBoolean() ? roomy.inflightMessagesMax() : 2 + random.nextInt(4));
+                        random.nextBoolean() ? defaults.appendBytesMax() : 200 + random.nextInt(800),
+                        random.nextBoolean() ? defaults.inflightBytesMax() : 400 + random.nextInt(2_400),
+                        random.nextBoolean() ? defaults.inflightMessagesMax() : 2 + random.nextInt(4));
         LogSettings log = new LogSettings(
                 300 + random.nextInt(3_000),
                 100 + random.nextInt(500),
@@ -55,8 +55,8 @@ record Scenario(
         long quiesceAfterMillis = new long[] {0, 100, 500, RaftSettings.NEVER}[random.nextInt(4)];
         long readLeaseMillis = random.nextBoolean() ? 450 : 0;
         // the longer timeout would hide late members
-        boolean isPatient = random.nextBoolean() && !faults.areSlowDisksAtMost();
-        long patienceMillis = isPatient ? 2_000 : 0;
+        boolean hasSilenceTimeout = random.nextBoolean() && !faults.hasOnlySlowDisks();
+        long leaderSilenceTimeoutMillis = hasSilenceTimeout ? 2_000 : 0;
         return new Scenario(
                 seed,
                 size,
@@ -64,20 +64,20 @@ record Scenario(
                 faults,
                 settings.withQuiesceAfterMillis(quiesceAfterMillis)
                         .withReadLeaseMillis(readLeaseMillis)
-                        .withPatienceMillis(patienceMillis),
+                        .withLeaderSilenceTimeoutMillis(leaderSilenceTimeoutMillis),
                 log,
                 cacheBytesMax,
                 behindBytes,
                 proposeEveryMicros);
     }
 
-    /** Returns this scenario with {@link Faults#MOVES} and enough spare nodes for reassignments. */
-    Scenario moving() {
+    /** Returns this scenario with {@link FaultProfile#REASSIGNMENTS} and enough spare nodes for reassignments. */
+    Scenario withReassignments() {
         return new Scenario(
                 seed,
                 Math.min(size, 3),
                 3,
-                Faults.MOVES,
+                FaultProfile.REASSIGNMENTS,
                 settings,
                 log,
                 cacheBytesMax,
@@ -86,12 +86,12 @@ record Scenario(
     }
 
     /** Returns this scenario for a group that shares brokers with other groups and may have any bootstrap voters. */
-    Scenario onBrokers(Faults befallsBrokers, long requestEveryMicros) {
+    Scenario onBrokers(FaultProfile brokerFaults, long requestEveryMicros) {
         return new Scenario(
                 seed,
                 size,
                 learners,
-                befallsBrokers,
+                brokerFaults,
                 settings.withReadLeaseMillis(0),
                 log,
                 cacheBytesMax,

@@ -1,8 +1,8 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -39,12 +39,12 @@ final class SequenceChart {
 
     static String of(List<Trace.Line> lines) {
         SequenceChart chart = new SequenceChart(lines);
-        chart.head();
+        chart.header();
         lines.forEach(chart::line);
         return chart.text.toString();
     }
 
-    private void head() {
+    private void header() {
         text.append(String.format(Locale.ROOT, "%13s  ", "ms"));
         for (NodeId node : nodes) {
             text.append(String.format(Locale.ROOT, "%-" + LANE_COLUMNS + "s", node));
@@ -62,26 +62,26 @@ final class SequenceChart {
                     case DOWN -> ' ';
                 });
         NodeId node = line.node();
-        if (node != null && line.what() instanceof Input.Received received) {
+        if (node != null && line.event() instanceof Input.Received received) {
             arrow(columns, received.message(), true);
-        } else if (line.what() instanceof Trace.Lost lost) {
+        } else if (line.event() instanceof Trace.Lost lost) {
             arrow(columns, lost.message(), false);
         } else if (node != null) {
             columns[laneOf.getOrDefault(node, 0) * LANE_COLUMNS] = line.mark();
         }
         List<String> words = new ArrayList<>();
-        if (node != null && !(line.what() instanceof Input.Received)) {
+        if (node != null && !(line.event() instanceof Input.Received)) {
             words.add(node + ":");
         }
-        words.add(Trace.describe(line.what()));
-        if (line.standing() != null) {
-            words.add("⇒ " + line.standing());
+        words.add(Trace.describe(line.event()));
+        if (line.state() != null) {
+            words.add("⇒ " + line.state());
         }
         text.append(String.format(
                 Locale.ROOT, "%13.3f  %s %s%n", line.micros() / 1_000.0, new String(columns), String.join(" ", words)));
     }
 
-    private void arrow(char[] columns, Message message, boolean arrives) {
+    private void arrow(char[] columns, Message message, boolean isDelivered) {
         int from = laneOf.getOrDefault(message.from(), 0) * LANE_COLUMNS;
         int to = laneOf.getOrDefault(message.to(), 0) * LANE_COLUMNS;
         int left = Math.min(from, to);
@@ -95,7 +95,7 @@ final class SequenceChart {
             label.getChars(0, label.length(), columns, at);
         }
         columns[from] = from < to ? '├' : '┤';
-        if (arrives) {
+        if (isDelivered) {
             columns[to] = from < to ? '▶' : '◀';
         } else {
             columns[from < to ? to - 1 : to + 1] = '✗';

@@ -1,25 +1,25 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.log.EntriesUnavailableException;
-import io.millrace.partition.log.LogCorruptedException;
-import io.millrace.partition.log.OffsetReader;
-import io.millrace.partition.log.SegmentedLog;
-import io.millrace.partition.raft.Configuration;
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.EntryType;
-import io.millrace.partition.raft.HardState;
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.LogPosition;
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.raft.Output;
-import io.millrace.partition.raft.Payload;
-import io.millrace.partition.raft.RaftCore;
-import io.millrace.partition.raft.ReadOutcome;
-import io.millrace.partition.raft.Role;
-import io.millrace.partition.raft.Snapshot;
-import io.millrace.partition.raft.TermHistory;
-import io.millrace.partition.replica.RaftEvent;
+import io.millrace.partition.raft.log.EntriesUnavailableException;
+import io.millrace.partition.raft.log.LogCorruptedException;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.model.TermHistory;
+import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.replica.SimulatedReplicaLog;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -39,40 +39,40 @@ import org.jspecify.annotations.Nullable;
  * message at a time. Messages wait while a hard state is being persisted, just as Akka Persistence stashes commands,
  * and everything waits while the process is paused.
  */
-final class Shell implements LogWriter.Listener {
-    private sealed interface Mail {
-        record Step(Input input) implements Mail {}
+final class Shell implements SimulatedLogWriter.Listener {
+    private sealed interface Command {
+        record Step(Input input) implements Command {}
 
-        record Propose(long term, long id, Payload payload) implements Mail {}
+        record Propose(long term, long id, Payload payload) implements Command {}
 
-        record ReadIndex(long id) implements Mail {}
+        record ReadIndex(long id) implements Command {}
 
-        record EntriesRead(Output.Replicate asked, List<Entry> entries) implements Mail {}
+        record EntriesRead(Output.Replicate request, List<Entry> entries) implements Command {}
 
-        record SnapshotRead(Output.SendSnapshot asked, Optional<Payload> snapshot) implements Mail {}
+        record SnapshotRead(Output.SendSnapshot request, Optional<Payload> snapshot) implements Command {}
 
-        record Folded(Optional<Snapshot> snapshot) implements Mail {}
+        record SnapshotBuilt(Optional<Snapshot> snapshot) implements Command {}
     }
 
     private static final long NO_TIMER = Long.MAX_VALUE;
 
-    final Member member;
-    private final int life;
+    final SimulatedMember member;
+    private final int run;
     private final World world;
     private final SplittableRandom random;
     private final RaftCore core;
-    private final LogWriter writer;
+    private final SimulatedLogWriter writer;
     private final SimulatedReplicaLog log;
-    private final Partition partition;
+    private final SimulatedPartition partition;
     /**
      * The log as the core sees it, from index 1. Includes entries that are not durable and entries replaced by a
      * snapshot.
      */
     private final ArrayList<Entry> view;
 
-    private final ArrayDeque<Mail> inbox = new ArrayDeque<>();
+    private final ArrayDeque<Command> inbox = new ArrayDeque<>();
     /** Proposals that arrived during a leadership transfer. */
-    private final ArrayDeque<Mail> held = new ArrayDeque<>();
+    private final ArrayDeque<Command> stashed = new ArrayDeque<>();
 
     private final ArrayDeque<Message> unread = new ArrayDeque<>();
 
@@ -80,8 +80,8 @@ final class Shell implements LogWriter.Listener {
     private Optional<NodeId> leader = Optional.empty();
     private boolean stopped;
     private boolean paused;
-    private boolean trimming;
-    private boolean taking;
+    private boolean truncatingPrefix;
+    private boolean draining;
     private boolean persisting;
     private @Nullable Output persisted;
     private long timerMillis = NO_TIMER;
@@ -96,17 +96,17 @@ final class Shell implements LogWriter.Listener {
      * @param start the snapshot at the start of the log, if its prefix was truncated
      */
     Shell(
-            Member member,
-            int life,
+            SimulatedMember member,
+            int run,
             World world,
             SegmentedLog opened,
             Optional<Snapshot> start,
             SplittableRandom random) {
         this.member = member;
-        this.life = life;
+        this.run = run;
         this.world = world;
         this.random = random;
-        this.writer = new LogWriter(world, random.split(), member.disk, this);
+        this.writer = new SimulatedLogWriter(world, random.split(), member.disk, this);
         this.log = new SimulatedReplicaLog(
                 opened,
                 OffsetReader.recordBatches(),
@@ -114,7 +114,7 @@ final class Shell implements LogWriter.Listener {
                 world.scenario.behindBytes(),
                 this::readFiles);
         this.view = new ArrayList<>(member.disk.synced());
-        this.partition = new Partition(
+        this.partition = new SimulatedPartition(
                 this,
                 world,
                 random.split(),
@@ -123,11 +123,11 @@ final class Shell implements LogWriter.Listener {
                 opened.nextOffset(),
                 start,
                 world.stateMachines.get());
-        this.core = world.conduct.core(
+        this.core = world.behavior.core(
                 member.id,
-                start.map(Snapshot::configuration).orElse(Configuration.founding(world.founding())),
+                start.map(Snapshot::configuration).orElse(Configuration.bootstrap(world.bootstrapMembership())),
                 world.scenario.settings(),
-                world.conduct.recovered(member.journal.durable()),
+                world.behavior.recovered(member.journal.durable()),
                 new TermHistory(
                         opened.start(),
                         opened.termStarts(),
@@ -136,18 +136,18 @@ final class Shell implements LogWriter.Listener {
                 member.clock.nowMillis());
     }
 
-    void begin() {
-        world.checks.hasConfigurationOfItsLog(this);
+    void startUp() {
+        world.checks.checkConfigurationMatchesLog(this);
         setTimer(core.deadlineMillis());
         if (!world.target().isEmpty()) {
-            deliver(new Input.Target(world.target()));
+            deliver(new Input.TargetVoters(world.target()));
         }
     }
 
     // Inputs
 
     void deliver(Input input) {
-        take(new Mail.Step(input));
+        enqueue(new Command.Step(input));
     }
 
     /**
@@ -169,11 +169,11 @@ final class Shell implements LogWriter.Listener {
     }
 
     void propose(long term, long id, Payload payload) {
-        take(new Mail.Propose(term, id, payload));
+        enqueue(new Command.Propose(term, id, payload));
     }
 
     void readIndex(long id) {
-        take(new Mail.ReadIndex(id));
+        enqueue(new Command.ReadIndex(id));
     }
 
     @Override
@@ -182,15 +182,15 @@ final class Shell implements LogWriter.Listener {
     }
 
     @Override
-    public void trimmed(LogPosition start) {
-        trimming = false;
-        world.counts.count(Fault.TRIMMED);
-        deliver(new Input.Trimmed(start));
+    public void prefixTruncated(LogPosition start) {
+        truncatingPrefix = false;
+        world.counts.count(Fault.PREFIX_TRUNCATED);
+        deliver(new Input.PrefixTruncated(start));
     }
 
     /** Requests truncation of the log prefix up to the given index. */
-    void trim(long index) {
-        deliver(new Input.Trim(index));
+    void truncatePrefix(long index) {
+        deliver(new Input.TruncatePrefix(index));
     }
 
     /** Stops the replica after a storage failure, which may be a simulated power failure. */
@@ -201,15 +201,15 @@ final class Shell implements LogWriter.Listener {
 
     @Override
     public void powerFails() {
-        world.counts.count(Fault.POWER_FAILURE_AFTER_CUT);
+        world.counts.count(Fault.POWER_FAILURE_AFTER_TRUNCATION);
         member.machine.crash(member, true);
     }
 
-    void pause(long micros, boolean clockToo) {
+    void pause(long micros, boolean freezeClock) {
         paused = true;
         world.lane(id(), Trace.Lane.PAUSED);
-        world.trace.befell(id(), "pauses for " + micros + " µs" + (clockToo ? ", including its clock" : ""));
-        member.clock.stand(clockToo || !world.conduct.clockCountsPauses());
+        world.trace.fault(id(), "pauses for " + micros + " µs" + (freezeClock ? ", including its clock" : ""));
+        member.clock.setFrozen(freezeClock || !world.behavior.clockCountsPauses());
         world.timeline.after(micros, this::resume);
     }
 
@@ -217,11 +217,11 @@ final class Shell implements LogWriter.Listener {
         if (!stopped && paused) {
             paused = false;
             world.lane(id(), Trace.Lane.UP);
-            world.trace.befell(id(), "resumes");
-            member.clock.stand(false);
+            world.trace.fault(id(), "resumes");
+            member.clock.setFrozen(false);
             arm();
-            takeAll();
-            partition.takeAll();
+            drainInbox();
+            partition.drainMailbox();
             world.timeline.after(random.nextLong(20_000), this::readSockets);
         }
     }
@@ -235,24 +235,24 @@ final class Shell implements LogWriter.Listener {
         return !stopped && !paused;
     }
 
-    void disksTakeUpTo(long micros) {
+    void setDiskLatencyMicrosMax(long micros) {
         journalMicrosMax = micros;
-        writer.syncTakesUpTo(micros);
+        writer.setSyncMicrosMax(micros);
     }
 
-    private void take(Mail mail) {
+    private void enqueue(Command command) {
         if (stopped) {
             return;
         }
-        inbox.add(mail);
-        takeAll();
+        inbox.add(command);
+        drainInbox();
     }
 
-    private void takeAll() {
-        if (taking) {
+    private void drainInbox() {
+        if (draining) {
             return;
         }
-        taking = true;
+        draining = true;
         while (!stopped && !paused) {
             if (persisted != null) {
                 Output rest = persisted;
@@ -265,74 +265,74 @@ final class Shell implements LogWriter.Listener {
                 break;
             }
         }
-        taking = false;
+        draining = false;
     }
 
-    private void handle(Mail mail) {
-        if (mail instanceof Mail.Step step) {
+    private void handle(Command command) {
+        if (command instanceof Command.Step step) {
             step(step.input());
-        } else if (mail instanceof Mail.EntriesRead read) {
-            send(read.asked(), read.entries());
-        } else if (mail instanceof Mail.SnapshotRead read) {
-            sendSnapshot(read.asked(), read.snapshot());
-        } else if (mail instanceof Mail.Folded folded) {
-            trimming = folded.snapshot().isPresent();
-            folded.snapshot().ifPresent(snapshot -> {
+        } else if (command instanceof Command.EntriesRead read) {
+            send(read.request(), read.entries());
+        } else if (command instanceof Command.SnapshotRead read) {
+            sendSnapshot(read.request(), read.snapshot());
+        } else if (command instanceof Command.SnapshotBuilt built) {
+            truncatingPrefix = built.snapshot().isPresent();
+            built.snapshot().ifPresent(snapshot -> {
                 world.checks.snapshotTaken(member.id, snapshot);
-                writer.trim(snapshot);
+                writer.truncatePrefix(snapshot);
             });
-        } else if (mail instanceof Mail.Propose propose) {
+        } else if (command instanceof Command.Propose propose) {
             onPropose(propose);
-        } else if (mail instanceof Mail.ReadIndex read) {
+        } else if (command instanceof Command.ReadIndex read) {
             onReadIndex(read.id());
         }
     }
 
     private void onReadIndex(long id) {
-        if (core.isLeaderIn(core.term()) && !world.conduct.confirmsLeadership()) {
-            partition.tell(new RaftEvent.ReadIndexAnswered(id, new ReadOutcome.Ready(core.commitIndex())));
+        if (core.isLeaderIn(core.term()) && !world.behavior.confirmsLeadership()) {
+            partition.enqueue(new RaftEvent.ReadIndexResult(id, new ReadOutcome.Ready(core.commitIndex())));
         } else {
             step(new Input.ReadIndex(id));
         }
     }
 
-    private void onPropose(Mail.Propose propose) {
+    private void onPropose(Command.Propose propose) {
         if (core.isTransferring()) {
-            held.add(propose);
+            stashed.add(propose);
             return;
         }
         if (!core.mayPropose(propose.term())) {
-            partition.tell(new RaftEvent.ProposalRefused(propose.id(), propose.term()));
+            partition.enqueue(new RaftEvent.ProposalRefused(propose.id(), propose.term()));
             return;
         }
         Input.Propose input = new Input.Propose(propose.term(), List.of(propose.payload()));
         Output output = core.step(member.clock.nowMillis(), input);
         long index = output.append().get(output.append().size() - 1).index();
-        partition.tell(new RaftEvent.ProposalAppended(propose.id(), index));
+        partition.enqueue(new RaftEvent.ProposalAppended(propose.id(), index));
         perform(input, output);
     }
 
     private void step(Input input) {
-        if (input instanceof Input.ChangeMembership asked && !world.membershipChanges.mayBegin(asked.change())) {
+        if (input instanceof Input.ChangeMembership request && !world.membershipChanges.mayStart(request.change())) {
             return;
         }
-        Input taken = input;
+        Input effective = input;
         if (input instanceof Input.Received received) {
-            taken = new Input.Received(world.conduct.incoming(this, received.message()));
+            effective = new Input.Received(world.behavior.incoming(this, received.message()));
         } else if (input instanceof Input.Durable durable) {
-            Input.Durable reported = world.conduct.reported(this, durable);
+            Input.Durable reported = world.behavior.reported(this, durable);
             onDurable(reported);
-            taken = reported;
+            effective = reported;
         }
-        perform(taken, core.step(member.clock.nowMillis(), taken));
+        perform(effective, core.step(member.clock.nowMillis(), effective));
     }
 
     private void onDurable(Input.Durable durable) {
         if (durable.logEpoch() == core.logEpoch()) {
             boolean wasBehind = log.isBehind();
-            log.forced(durable.position().index());
+            log.onFlushed(durable.position().index());
             if (wasBehind && !log.isBehind()) {
-                partition.tell(new RaftEvent.CaughtUp());
+                partition.enqueue(new RaftEvent.CaughtUp());
             }
         }
     }
@@ -347,15 +347,15 @@ final class Shell implements LogWriter.Listener {
             awaited = core.awaitedPeers();
             world.failureDetector.watch(this, watched);
         }
-        world.trace.at(member.id, input, standing());
+        world.trace.at(member.id, input, state());
         if (core.isLeaderIn(core.term())
                 && output.append().stream().anyMatch(entry -> entry.type() == EntryType.CONFIGURATION)) {
             world.counts.count(Fault.MEMBERSHIP_CHANGED);
-            world.checks.changeBegun(this, output.append());
+            world.checks.changeStarted(this, output.append());
         }
         if (output.messages().stream().anyMatch(message -> message instanceof Message.TimeoutNow)) {
-            world.counts.count(Fault.HANDED_OVER);
-            world.leaderChecks.handedOver();
+            world.counts.count(Fault.LEADERSHIP_TRANSFERRED);
+            world.leaderChecks.onTransfer();
         }
         world.leaderChecks.stepped(this, input);
         if (output.hardState().isEmpty()) {
@@ -367,7 +367,7 @@ final class Shell implements LogWriter.Listener {
 
     private void persist(HardState state, Output output) {
         member.journal.write(state);
-        boolean waits = world.conduct.waitsForHardState();
+        boolean waits = world.behavior.waitsForHardState();
         persisting = waits;
         world.timeline.after(100 + random.nextLong(journalMicrosMax), () -> {
             if (!stopped) {
@@ -375,7 +375,7 @@ final class Shell implements LogWriter.Listener {
                 world.checks.hardStateDurable(member.id, member.journal.durable());
                 if (waits) {
                     persisted = output;
-                    takeAll();
+                    drainInbox();
                 }
             }
         });
@@ -395,14 +395,14 @@ final class Shell implements LogWriter.Listener {
         if (!output.append().isEmpty()) {
             changeLog(output.truncateFrom(), output.append());
         }
-        world.checks.hasConfigurationOfItsLog(this);
+        world.checks.checkConfigurationMatchesLog(this);
         if (crashesHere()) {
             return;
         }
         output.roleChange().ifPresent(change -> {
-            world.checks.roleChanged(member.id, life, change);
+            world.checks.roleChanged(member.id, run, change);
             world.leaderChecks.roleChanged(member.id, change);
-            partition.tell(new RaftEvent.RoleChanged(
+            partition.enqueue(new RaftEvent.RoleChanged(
                     change.role(),
                     change.term(),
                     change.leader().map(id -> OptionalInt.of(id.value())).orElse(OptionalInt.empty()),
@@ -410,9 +410,9 @@ final class Shell implements LogWriter.Listener {
         });
         output.committed().ifPresent(index -> {
             world.checks.committed(this, index);
-            partition.tell(new RaftEvent.Committed(index, core.hasAllCommittedEntries()));
+            partition.enqueue(new RaftEvent.Committed(index, core.hasAllCommittedEntries()));
         });
-        output.reads().forEach(read -> partition.tell(new RaftEvent.ReadIndexAnswered(read.readId(), read.outcome())));
+        output.reads().forEach(read -> partition.enqueue(new RaftEvent.ReadIndexResult(read.readId(), read.outcome())));
         if (crashesHere()) {
             return;
         }
@@ -422,19 +422,19 @@ final class Shell implements LogWriter.Listener {
         if (crashesHere()) {
             return;
         }
-        for (Output.Replicate asked : output.replicate()) {
-            read(asked);
+        for (Output.Replicate request : output.replicate()) {
+            read(request);
         }
         output.sendSnapshot().forEach(this::readSnapshot);
-        output.trimTo().ifPresent(this::foldUpTo);
+        output.truncatePrefixTo().ifPresent(this::buildSnapshotUpTo);
         setTimer(output.deadlineMillis());
-        if (!core.isTransferring() && !held.isEmpty()) {
-            while (!held.isEmpty()) {
-                inbox.addFirst(held.removeLast());
+        if (!core.isTransferring() && !stashed.isEmpty()) {
+            while (!stashed.isEmpty()) {
+                inbox.addFirst(stashed.removeLast());
             }
         }
         if (core.mustDiscardLog()) {
-            member.beginAnew();
+            member.restartAsNewIncarnation();
         }
     }
 
@@ -448,16 +448,16 @@ final class Shell implements LogWriter.Listener {
 
     private void changeLog(OptionalLong truncateFrom, List<Entry> append) {
         truncateFrom.ifPresent(index -> {
-            world.checks.cut(member.id, index);
+            world.checks.truncated(member.id, index);
             view.subList((int) index - 1, view.size()).clear();
-            log.truncatedFrom(index);
-            partition.tell(new RaftEvent.Truncated(index));
+            log.onTruncated(index);
+            partition.enqueue(new RaftEvent.Truncated(index));
         });
         world.checks.appended(member.id, append);
         view.addAll(append);
-        log.appended(append);
+        log.onAppended(append);
         writer.write(truncateFrom, append, core.logEpoch());
-        partition.tell(new RaftEvent.Appended(append));
+        partition.enqueue(new RaftEvent.Appended(append));
     }
 
     private void install(Snapshot snapshot) {
@@ -465,50 +465,50 @@ final class Shell implements LogWriter.Listener {
         world.checks.installs(member.id, snapshot);
         view.clear();
         view.addAll(world.checks.committedUpTo(snapshot.position().index()));
-        log.restartedAfter(snapshot);
+        log.onSnapshotInstalled(snapshot);
         writer.reset(snapshot, core.logEpoch());
-        partition.tell(new RaftEvent.SnapshotInstalled(snapshot));
+        partition.enqueue(new RaftEvent.SnapshotInstalled(snapshot));
     }
 
-    private void foldUpTo(long index) {
-        LogPosition position = log.trimmableTo(index);
-        if (trimming || position.index() <= core.status().logStart().index()) {
+    private void buildSnapshotUpTo(long index) {
+        LogPosition position = log.prefixTruncationPoint(index);
+        if (truncatingPrefix || position.index() <= core.status().logStart().index()) {
             return;
         }
-        trimming = true;
-        log.fold(position, Configuration.founding(world.founding()), world.stateMachines.get())
+        truncatingPrefix = true;
+        log.buildSnapshot(position, Configuration.bootstrap(world.bootstrapMembership()), world.stateMachines.get())
                 .whenComplete((snapshot, failure) -> {
                     if (failure != null) {
-                        unavailable(failure);
+                        onReadFailure(failure);
                     }
-                    take(new Mail.Folded(Optional.ofNullable(snapshot)));
+                    enqueue(new Command.SnapshotBuilt(Optional.ofNullable(snapshot)));
                 });
     }
 
-    private void readSnapshot(Output.SendSnapshot asked) {
-        log.encodedSnapshot(asked.position()).whenComplete((snapshot, failure) -> {
+    private void readSnapshot(Output.SendSnapshot request) {
+        log.encodedSnapshot(request.position()).whenComplete((snapshot, failure) -> {
             if (failure != null) {
-                unavailable(failure);
+                onReadFailure(failure);
             }
-            take(new Mail.SnapshotRead(asked, Optional.ofNullable(snapshot)));
+            enqueue(new Command.SnapshotRead(request, Optional.ofNullable(snapshot)));
         });
     }
 
-    private void sendSnapshot(Output.SendSnapshot asked, Optional<Payload> snapshot) {
-        boolean sends = snapshot.isPresent() && core.isLeaderIn(asked.term());
+    private void sendSnapshot(Output.SendSnapshot request, Optional<Payload> snapshot) {
+        boolean sends = snapshot.isPresent() && core.isLeaderIn(request.term());
         if (sends) {
-            Message.InstallSnapshot message = core.installSnapshot(asked, snapshot.get());
-            world.counts.count(message.offset() == 0 ? Fault.SNAPSHOT_BEGUN : Fault.SNAPSHOT_CONTINUED);
+            Message.InstallSnapshot message = core.installSnapshot(request, snapshot.get());
+            world.counts.count(message.offset() == 0 ? Fault.SNAPSHOT_STARTED : Fault.SNAPSHOT_CONTINUED);
             send(message);
         }
-        inbox.addFirst(new Mail.Step(new Input.SnapshotSent(asked.to(), asked.term(), sends)));
+        inbox.addFirst(new Command.Step(new Input.SnapshotSent(request.to(), request.term(), sends)));
     }
 
     /**
      * Handles a failed read. Unavailable entries are expected after a concurrent truncation or snapshot, and are
      * ignored.
      */
-    private void unavailable(Throwable failure) {
+    private void onReadFailure(Throwable failure) {
         Throwable cause = failure.getCause() == null ? failure : failure.getCause();
         if (!(cause instanceof EntriesUnavailableException)) {
             readFailed(failure);
@@ -516,22 +516,22 @@ final class Shell implements LogWriter.Listener {
     }
 
     /** Sends cached entries immediately, and otherwise reads them from the files asynchronously. */
-    private void read(Output.Replicate asked) {
-        CompletionStage<List<Entry>> reading = log.read(asked.firstIndex(), asked.lastIndex(), asked.maxBytes());
+    private void read(Output.Replicate request) {
+        CompletionStage<List<Entry>> reading = log.read(request.firstIndex(), request.lastIndex(), request.maxBytes());
         CompletableFuture<List<Entry>> result = reading.toCompletableFuture();
         if (result.isDone() && !result.isCompletedExceptionally()) {
-            send(asked, result.join());
+            send(request, result.join());
             return;
         }
         reading.whenComplete((entries, failure) -> {
             boolean fails = world.stalls(random);
             if (failure != null) {
-                unavailable(failure);
+                onReadFailure(failure);
             }
             if (failure != null || fails) {
                 world.counts.count(Fault.FAILED_READ);
             }
-            take(new Mail.EntriesRead(asked, entries == null || fails ? List.of() : entries));
+            enqueue(new Command.EntriesRead(request, entries == null || fails ? List.of() : entries));
         });
     }
 
@@ -541,7 +541,7 @@ final class Shell implements LogWriter.Listener {
         if (stalls) {
             world.counts.count(Fault.STALLED_READ);
         }
-        world.timeline.after(random.nextLong(stalls ? Faults.STALL_MICROS : 5_000), () -> {
+        world.timeline.after(random.nextLong(stalls ? FaultProfile.STALL_MICROS : 5_000), () -> {
             if (!stopped) {
                 reading.run();
             }
@@ -551,33 +551,33 @@ final class Shell implements LogWriter.Listener {
     /** Reports corruption to the core. Any other read failure is unexpected while the member is running. */
     void readFailed(Throwable failure) {
         Throwable cause = failure.getCause() == null ? failure : failure.getCause();
-        if (cause instanceof LogCorruptedException damage) {
-            member.foundDamage(damage);
-            deliver(new Input.Damaged());
+        if (cause instanceof LogCorruptedException corruption) {
+            member.onCorruptionDetected(corruption);
+            deliver(new Input.LogCorrupted());
         } else if (!stopped) {
             throw new IllegalStateException("unexpected read failure", failure);
         }
     }
 
-    private void send(Output.Replicate asked, List<Entry> entries) {
+    private void send(Output.Replicate request, List<Entry> entries) {
         int sizeBytes = 0;
-        long lastIndex = asked.firstIndex() - 1;
-        if (!entries.isEmpty() && world.conduct.maySend(core.isLeaderIn(asked.term()))) {
+        long lastIndex = request.firstIndex() - 1;
+        if (!entries.isEmpty() && world.behavior.maySend(core.isLeaderIn(request.term()))) {
             entries.forEach(entry -> world.checks.read(member.id, entry));
-            send(core.appendRequest(asked, entries));
+            send(core.appendRequest(request, entries));
             sizeBytes = entries.stream()
                     .mapToInt(entry -> entry.payload().sizeBytes())
                     .sum();
-            lastIndex = asked.firstIndex() + entries.size() - 1;
+            lastIndex = request.firstIndex() + entries.size() - 1;
         }
         inbox.addFirst(
-                new Mail.Step(new Input.Sent(asked.to(), asked.term(), asked.firstIndex(), lastIndex, sizeBytes)));
+                new Command.Step(new Input.Sent(request.to(), request.term(), request.firstIndex(), lastIndex, sizeBytes)));
     }
 
     private void send(Message message) {
         world.checks.sent(this, message);
-        if (world.conduct.sends(message)) {
-            world.send(world.conduct.outgoing(this, message));
+        if (world.behavior.sends(message)) {
+            world.send(world.behavior.outgoing(this, message));
         }
     }
 
@@ -605,7 +605,7 @@ final class Shell implements LogWriter.Listener {
         timerMillis = NO_TIMER;
         if (member.clock.nowMillis() >= core.deadlineMillis()) {
             if (core.isLeaderIn(core.term())) {
-                lookWhoCanBeReached();
+                updateReachability();
             }
             deliver(new Input.TimePassed());
         } else {
@@ -613,11 +613,11 @@ final class Shell implements LogWriter.Listener {
         }
     }
 
-    private void lookWhoCanBeReached() {
+    private void updateReachability() {
         for (NodeId node : core.membership().members().keySet()) {
-            boolean canBeReached = node.equals(member.id) || world.failureDetector.believesReachable(member.id, node);
-            if (canBeReached == core.isUnreachable(node)) {
-                deliver(canBeReached ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node));
+            boolean isReachable = node.equals(member.id) || world.failureDetector.believesReachable(member.id, node);
+            if (isReachable == core.isUnreachable(node)) {
+                deliver(isReachable ? new Input.PeerReachable(node) : new Input.PeerUnreachable(node));
             }
         }
     }
@@ -644,7 +644,7 @@ final class Shell implements LogWriter.Listener {
         return watched;
     }
 
-    boolean believesToLead() {
+    boolean considersItselfLeader() {
         return role == Role.LEADER;
     }
 
@@ -657,7 +657,7 @@ final class Shell implements LogWriter.Listener {
         return core;
     }
 
-    Partition partition() {
+    SimulatedPartition partition() {
         return partition;
     }
 
@@ -669,8 +669,8 @@ final class Shell implements LogWriter.Listener {
         return view.size();
     }
 
-    Trace.Standing standing() {
-        return new Trace.Standing(
+    Trace.MemberState state() {
+        return new Trace.MemberState(
                 world.name, role, core.term(), lastIndex(), member.disk.syncedCount(), core.commitIndex());
     }
 }

@@ -74,26 +74,26 @@ public final class SimulateCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws InterruptedException {
-        Extent asked = extent == null ? new Extent() : extent;
-        long first = asked.seed == null ? from : asked.seed;
+        Extent requested = extent == null ? new Extent() : extent;
+        long first = requested.seed == null ? from : requested.seed;
         long last = Long.MAX_VALUE;
-        if (asked.seed != null) {
-            last = asked.seed;
-        } else if (asked.minutes == null) {
-            last = first - 1 + (asked.seeds == null ? SEEDS : asked.seeds);
+        if (requested.seed != null) {
+            last = requested.seed;
+        } else if (requested.minutes == null) {
+            last = first - 1 + (requested.seeds == null ? SEEDS : requested.seeds);
         }
-        if (last < first || steps < 1 || threads < 1 || (asked.minutes != null && asked.minutes <= 0)) {
+        if (last < first || steps < 1 || threads < 1 || (requested.minutes != null && requested.minutes <= 0)) {
             throw new ParameterException(
                     spec.commandLine(), "--seeds, --minutes, --steps and --threads must be greater than 0");
         }
         long startNanos = System.nanoTime();
-        long endNanos = asked.minutes == null ? Long.MAX_VALUE : startNanos + (long) (asked.minutes * 60e9);
-        BooleanSupplier enough = () -> System.nanoTime() - endNanos >= 0 && endNanos != Long.MAX_VALUE;
+        long endNanos = requested.minutes == null ? Long.MAX_VALUE : startNanos + (long) (requested.minutes * 60e9);
+        BooleanSupplier isTimeUp = () -> System.nanoTime() - endNanos >= 0 && endNanos != Long.MAX_VALUE;
 
         PrintWriter out = spec.commandLine().getOut();
         Simulation simulation = new Simulation(SimulatedCluster::new, first, steps);
         Thread progress = showProgress(simulation, startNanos);
-        Optional<Simulation.Failure> failure = simulation.run(last, threads, enough);
+        Optional<Simulation.Failure> failure = simulation.run(last, threads, isTimeUp);
         progress.interrupt();
         progress.join();
 
@@ -101,7 +101,7 @@ public final class SimulateCommand implements Callable<Integer> {
             report(out, totals, startNanos);
             return totals;
         });
-        failure.ifPresent(failed -> tell(out, failed));
+        failure.ifPresent(failed -> printFailure(out, failed));
         out.println(
                 failure.isEmpty()
                         ? "All seeds passed."
@@ -160,7 +160,7 @@ public final class SimulateCommand implements Callable<Integer> {
         }
     }
 
-    private void tell(PrintWriter out, Simulation.Failure failed) {
+    private void printFailure(PrintWriter out, Simulation.Failure failed) {
         out.println();
         out.println(failed.cause().getMessage());
         if (!(failed.cause() instanceof SimulationFailure)) {

@@ -1,7 +1,7 @@
 package io.millrace.partition.sim;
 
 import com.google.errorprone.annotations.FormatMethod;
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -20,25 +20,25 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A simulation of brokers that host members of several Raft groups, with faults that affect whole brokers. It runs in
- * one thread on virtual time and is determined by a seed. The caller supplies the {@link Software} that runs on each
+ * one thread on virtual time and is determined by a seed. The caller supplies the {@link BrokerProcess} that runs on each
  * broker and decides where members are placed.
  *
  * @param <P> the type of the broker processes
  */
-public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
+public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
     /** The process that runs on a broker. Its state is lost in a crash. */
-    public interface Software {
+    public interface BrokerProcess {
         /** Called periodically as time passes. */
         void tick();
     }
 
-    private static final long EVENTS_A_MILLI_MAX = 100;
+    private static final long EVENTS_PER_MILLI_MAX = 100;
 
     private final long seed;
-    private final Faults faults;
+    private final FaultProfile faults;
     private final Set<Property> unchecked;
     private final SplittableRandom random;
-    private final Site site;
+    private final Environment environment;
     private final TreeMap<NodeId, Broker<P>> brokers = new TreeMap<>();
     private final List<SimulatedGroup> groups = new ArrayList<>();
     private final IntFunction<P> processes;
@@ -53,15 +53,15 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
     public SimulatedBrokers(long seed, int count, IntFunction<P> processes) {
         this.seed = seed;
         this.random = new SplittableRandom(seed);
-        this.faults = Faults.OF_BROKERS.get(random.nextInt(Faults.OF_BROKERS.size()));
+        this.faults = FaultProfile.BROKER_PROFILES.get(random.nextInt(FaultProfile.BROKER_PROFILES.size()));
         this.unchecked = Set.of();
         this.processes = processes;
-        this.site = new Site(random.split(), faults.network());
+        this.environment = new Environment(random.split(), faults.network());
         for (int i = 1; i <= count; i++) {
             NodeId id = new NodeId(i);
-            brokers.put(id, new Broker<>(id, site, this, random.split()));
+            brokers.put(id, new Broker<>(id, environment, this, random.split()));
         }
-        this.chaos = new BrokerChaos(this, site, faults, random.split());
+        this.chaos = new BrokerChaos(this, environment, faults, random.split());
     }
 
     /** Starts all brokers and the fault injection. */
@@ -72,19 +72,19 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
 
     /** Returns whether this simulation loses disks. A partition then needs three replicas at all times to survive. */
     public boolean losesDisks() {
-        return faults.strikes().containsKey(Fault.LOST_DISK);
+        return faults.faultWeights().containsKey(Fault.LOST_DISK);
     }
 
     /** Bootstraps a new group. Each member starts when its broker's process runs it. */
-    public SimulatedGroup found(String name, Collection<Integer> founders, Supplier<StateMachine> stateMachines) {
+    public SimulatedGroup bootstrap(String name, Collection<Integer> voters, Supplier<ObservableStateMachine> stateMachines) {
         long requestEveryMicros = 50_000L << random.nextInt(4);
         World world = new World(
                 name,
-                site,
+                environment,
                 brokers,
-                nodes(founders),
-                Scenario.ofSeed(random.nextLong(), 3).onBrokers(healed ? Faults.NONE : faults, requestEveryMicros),
-                Conduct.CORRECT,
+                nodes(voters),
+                Scenario.ofSeed(random.nextLong(), 3).onBrokers(healed ? FaultProfile.NONE : faults, requestEveryMicros),
+                ShellBehavior.CORRECT,
                 unchecked,
                 stateMachines,
                 random.split());
@@ -127,13 +127,13 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
     public boolean canReach(int from, int to) {
         return from == to
                 || (broker(to).isResponsive()
-                        && !site.network.isCut(new NodeId(from), new NodeId(to))
-                        && !site.network.isCut(new NodeId(to), new NodeId(from)));
+                        && !environment.network.isCut(new NodeId(from), new NodeId(to))
+                        && !environment.network.isCut(new NodeId(to), new NodeId(from)));
     }
 
     /** Schedules an action in simulation time, for components that run on no broker, such as clients. */
     public void after(long micros, Runnable what) {
-        site.timeline.after(micros, what);
+        environment.timeline.after(micros, what);
     }
 
     /**
@@ -142,9 +142,9 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
      */
     public void send(int from, int to, Consumer<P> message) {
         if (from == to) {
-            site.timeline.after(1 + random.nextLong(1_000), () -> deliver(to, message));
+            environment.timeline.after(1 + random.nextLong(1_000), () -> deliver(to, message));
         } else {
-            site.network.sendOnce(new NodeId(from), new NodeId(to), () -> deliver(to, message));
+            environment.network.sendOnce(new NodeId(from), new NodeId(to), () -> deliver(to, message));
         }
     }
 
@@ -154,7 +154,7 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
         if (process != null && receiver.isResponsive()) {
             message.accept(process);
         } else if (process != null) {
-            site.timeline.after(100_000, () -> deliver(to, message));
+            environment.timeline.after(100_000, () -> deliver(to, message));
         }
     }
 
@@ -162,43 +162,43 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
 
     /** Runs the given number of events. */
     public void run(long events) {
-        telling(() -> {
+        withFailureReport(() -> {
             for (long i = 0; i < events; i++) {
-                site.next();
+                environment.next();
             }
         });
     }
 
     /** Runs until the condition holds, and fails if that takes longer than {@code millisMax}. */
-    public void runUntil(Supplier<String> what, long millisMax, BooleanSupplier holds) {
-        telling(() ->
-                site.runUntil(what, site.timeline.nowMillis() + millisMax, millisMax * EVENTS_A_MILLI_MAX, holds));
+    public void runUntil(Supplier<String> what, long millisMax, BooleanSupplier condition) {
+        withFailureReport(() ->
+                environment.runUntil(what, environment.timeline.nowMillis() + millisMax, millisMax * EVENTS_PER_MILLI_MAX, condition));
     }
 
-    private void telling(Runnable action) {
-        site.telling("seed " + seed + ": " + brokers.size() + " brokers, " + faults.name(), action);
+    private void withFailureReport(Runnable action) {
+        environment.withFailureReport("seed " + seed + ": " + brokers.size() + " brokers, " + faults.name(), action);
     }
 
     /** Fails the simulation if the condition is false. */
     @FormatMethod
-    public void check(boolean holds, Property property, String otherwise, Object... arguments) {
-        if (!holds) {
-            throw new SimulationFailure(property, String.format(otherwise, arguments));
+    public void check(boolean condition, Property property, String messageFormat, Object... arguments) {
+        if (!condition) {
+            throw new SimulationFailure(property, String.format(messageFormat, arguments));
         }
     }
 
     /** Adds a note to the failure report. */
     public void note(String what) {
-        site.note(what);
+        environment.note(what);
     }
 
     /** Stops all faults and client traffic. All brokers run, and the network and all disks work. */
     public void heal() {
-        telling(() -> {
+        withFailureReport(() -> {
             healed = true;
             chaos.stop();
-            site.trace.world("healed");
-            site.network.heal(Faults.NONE.network());
+            environment.trace.global("healed");
+            environment.network.heal(FaultProfile.NONE.network());
             groups.forEach(SimulatedGroup::heal);
             brokers.values().forEach(broker -> {
                 broker.resume();
@@ -209,25 +209,25 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
 
     /** Returns the counts of faults and their consequences. */
     public String faults() {
-        return site.counts.toMap().toString();
+        return environment.counts.toMap().toString();
     }
 
     public long eventCount() {
-        return site.timeline.happened();
+        return environment.timeline.eventCount();
     }
 
     public long virtualMicros() {
-        return site.timeline.nowMicros();
+        return environment.timeline.nowMicros();
     }
 
     public long acknowledgedCount() {
-        return site.groups.stream()
+        return environment.groups.stream()
                 .mapToLong(group -> group.history.acknowledgedCount())
                 .sum();
     }
 
     public long traceHash() {
-        return site.trace.hash();
+        return environment.trace.hash();
     }
 
     // Methods for Broker and BrokerChaos
@@ -237,17 +237,17 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
     }
 
     /** Returns a random downtime. Most brokers return soon, but some stay down long enough to be considered lost. */
-    long downMicros(SplittableRandom of) {
+    long downMicros(SplittableRandom source) {
         long[] max = {500_000, 3_000_000, 3_000_000, 30_000_000};
-        return 1_000 + of.nextLong(healed ? 100_000 : max[of.nextInt(max.length)]);
+        return 1_000 + source.nextLong(healed ? 100_000 : max[source.nextInt(max.length)]);
     }
 
     List<Broker<P>> all() {
         return new ArrayList<>(brokers.values());
     }
 
-    List<Member> membersOn(NodeId broker) {
-        return site.groups.stream()
+    List<SimulatedMember> membersOn(NodeId broker) {
+        return environment.groups.stream()
                 .map(group -> Objects.requireNonNull(group.members.get(broker)))
                 .toList();
     }
@@ -255,7 +255,7 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.Software> {
     /** Returns the groups that have not ended. */
     List<World> worlds() {
         return groups.stream()
-                .filter(group -> !group.isOver())
+                .filter(group -> !group.hasEnded())
                 .map(SimulatedGroup::world)
                 .toList();
     }

@@ -1,8 +1,8 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.raft.RaftSettings;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -22,7 +22,7 @@ final class SimulatedCluster {
     /** The event limit for that time. It is exceeded only if members are in a busy loop. */
     private static final long RECOVERY_EVENTS = 200_000;
 
-    private static final long RELOCATION_MILLIS = 30_000;
+    private static final long REASSIGNMENT_MILLIS = 30_000;
 
     private static final int CLOSING_PROPOSALS = 5;
 
@@ -32,7 +32,7 @@ final class SimulatedCluster {
     private final Chaos chaos;
 
     SimulatedCluster(long seed) {
-        this(Scenario.ofSeed(seed), Conduct.CORRECT, Set.of(), StateMachine::ofPartition);
+        this(Scenario.ofSeed(seed), ShellBehavior.CORRECT, Set.of(), ObservableStateMachine::ofPartition);
     }
 
     /**
@@ -42,22 +42,22 @@ final class SimulatedCluster {
      * @param stateMachines creates a state machine for each run of each member
      */
     SimulatedCluster(
-            Scenario scenario, Conduct conduct, Set<Property> unchecked, Supplier<StateMachine> stateMachines) {
+            Scenario scenario, ShellBehavior behavior, Set<Property> unchecked, Supplier<ObservableStateMachine> stateMachines) {
         this.scenario = scenario;
         SplittableRandom random = new SplittableRandom(scenario.seed());
-        this.world = World.alone(scenario, conduct, unchecked, stateMachines, random.split());
+        this.world = World.singleGroup(scenario, behavior, unchecked, stateMachines, random.split());
         this.clients = new Clients(world, random.split());
         this.chaos = new Chaos(world, random.split());
-        world.members.values().forEach(Member::start);
+        world.members.values().forEach(SimulatedMember::start);
         clients.start();
         chaos.start();
     }
 
     /** Runs the given number of events. */
     void run(long events) {
-        telling(() -> {
+        withFailureReport(() -> {
             for (long i = 0; i < events; i++) {
-                world.site.next();
+                world.environment.next();
             }
         });
     }
@@ -68,12 +68,12 @@ final class SimulatedCluster {
      * acknowledged. Finally, the group quiesces and must survive the loss of its leader.
      */
     void heal() {
-        telling(() -> {
+        withFailureReport(() -> {
             clients.stop();
             chaos.stop();
-            world.trace.world("healed");
-            world.faults = Faults.NONE;
-            world.network.heal(Faults.NONE.network());
+            world.trace.global("healed");
+            world.faults = FaultProfile.NONE;
+            world.network.heal(FaultProfile.NONE.network());
             world.members.values().forEach(member -> {
                 member.disk.storage().clearFaults();
                 member.clock.runAt(1_000);
@@ -82,25 +82,25 @@ final class SimulatedCluster {
                 if (shell != null) {
                     shell.resume();
                     shell.arm();
-                    shell.disksTakeUpTo(4_000);
+                    shell.setDiskLatencyMicrosMax(4_000);
                 }
             });
-            world.shells().forEach(shell -> shell.deliver(new Input.Target(world.target())));
+            world.shells().forEach(shell -> shell.deliver(new Input.TargetVoters(world.target())));
             long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
             long target = world.history.acknowledgedCount() + CLOSING_PROPOSALS;
             runUntil("acknowledgements", deadlineMillis, () -> {
-                proposeIfNobodyWaits();
+                proposeIfIdle();
                 return world.history.acknowledgedCount() >= target;
             });
             runUntil(
                     "equal logs",
                     deadlineMillis,
                     () -> world.shells().size() == world.members.size()
-                            && isWhole(world.group())
+                            && isRecovered(world.group())
                             && world.checks.areEqual(world.group()));
             awaitTarget();
             readAtEveryMember();
-            loseLeaderWhileAsleep();
+            loseLeaderWhileQuiesced();
         });
     }
 
@@ -109,9 +109,9 @@ final class SimulatedCluster {
         if (!world.target().isEmpty()) {
             runUntil(
                     "the target members",
-                    world.timeline.nowMillis() + RELOCATION_MILLIS,
+                    world.timeline.nowMillis() + REASSIGNMENT_MILLIS,
                     () -> world.shells().stream()
-                            .anyMatch(shell -> shell.believesToLead()
+                            .anyMatch(shell -> shell.considersItselfLeader()
                                     && shell.core().isMembershipCommitted()
                                     && shell.core().membership().voters().equals(world.target())
                                     && shell.core().membership().learners().isEmpty()));
@@ -121,7 +121,7 @@ final class SimulatedCluster {
     private void readAtEveryMember() {
         long deadlineMillis = world.timeline.nowMillis() + RECOVERY_MILLIS;
         for (Shell first : world.group()) {
-            long before = first.partition().endReadsAnswered();
+            long before = first.partition().endReadsCompleted();
             runUntil("a read on " + first.id(), deadlineMillis, () -> {
                 Shell shell = first.member.shell();
                 if (shell == null) {
@@ -130,13 +130,13 @@ final class SimulatedCluster {
                 if (!shell.partition().hasEndReads()) {
                     shell.partition().readEnd();
                 }
-                return shell.partition().endReadsAnswered() > (shell == first ? before : 0);
+                return shell.partition().endReadsCompleted() > (shell == first ? before : 0);
             });
         }
     }
 
     /** Waits until the group quiesces and kills its leader. The other members must wake, elect a leader and commit. */
-    private void loseLeaderWhileAsleep() {
+    private void loseLeaderWhileQuiesced() {
         if (scenario.settings().quiesceAfterMillis() == RaftSettings.NEVER) {
             return;
         }
@@ -146,44 +146,44 @@ final class SimulatedCluster {
                 () -> !world.group().isEmpty()
                         && world.group().stream().allMatch(shell -> shell.core().isQuiesced()));
         Shell leader =
-                world.group().stream().filter(Shell::believesToLead).findFirst().orElseThrow();
-        boolean othersSuffice = leader.core().membership().voters().size() >= 3
-                && world.members.values().stream().allMatch(Member::isWhole);
-        if (!othersSuffice) {
+                world.group().stream().filter(Shell::considersItselfLeader).findFirst().orElseThrow();
+        boolean hasQuorumWithoutLeader = leader.core().membership().voters().size() >= 3
+                && world.members.values().stream().allMatch(SimulatedMember::isHealthy);
+        if (!hasQuorumWithoutLeader) {
             return;
         }
         leader.member.die();
         long target = world.history.acknowledgedCount() + CLOSING_PROPOSALS;
         runUntil("a new leader after quiescence", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> {
-            proposeIfNobodyWaits();
+            proposeIfIdle();
             return world.history.acknowledgedCount() >= target;
         });
     }
 
-    private void proposeIfNobodyWaits() {
+    private void proposeIfIdle() {
         if (world.shells().stream()
-                .noneMatch(shell -> shell.believesToLead() && shell.partition().hasUnanswered())) {
+                .noneMatch(shell -> shell.considersItselfLeader() && shell.partition().hasPendingProposals())) {
             clients.produce();
         }
     }
 
-    private void runUntil(String what, long deadlineMillis, BooleanSupplier holds) {
-        world.site.runUntil(() -> what, deadlineMillis, RECOVERY_EVENTS, holds);
+    private void runUntil(String what, long deadlineMillis, BooleanSupplier condition) {
+        world.environment.runUntil(() -> what, deadlineMillis, RECOVERY_EVENTS, condition);
     }
 
     /** Runs until a leader is serving, and returns its id. */
     NodeId runUntilServed() {
-        telling(() -> runUntil("a leader", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> serving()
+        withFailureReport(() -> runUntil("a leader", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> serving()
                 .isPresent()));
         return serving().orElseThrow().id();
     }
 
     /** Sends requests to the serving leader, one at a time, until one is acknowledged. */
     void runUntilAcknowledged() {
-        telling(() -> {
+        withFailureReport(() -> {
             long target = world.history.acknowledgedCount() + 1;
             runUntil("an acknowledgement", world.timeline.nowMillis() + RECOVERY_MILLIS, () -> {
-                proposeIfNobodyWaits();
+                proposeIfIdle();
                 return world.history.acknowledgedCount() >= target;
             });
         });
@@ -201,12 +201,12 @@ final class SimulatedCluster {
     }
 
     /** Returns whether no member is still recovering. */
-    private static boolean isWhole(List<Shell> group) {
+    private static boolean isRecovered(List<Shell> group) {
         return !group.isEmpty() && group.stream().allMatch(shell -> shell.core().isRecovered());
     }
 
-    private void telling(Runnable action) {
-        world.site.telling(scenario, action);
+    private void withFailureReport(Runnable action) {
+        world.environment.withFailureReport(scenario, action);
     }
 
     long traceHash() {
@@ -226,12 +226,12 @@ final class SimulatedCluster {
     }
 
     long eventCount() {
-        return world.timeline.happened();
+        return world.timeline.eventCount();
     }
 
     /** Returns how many times a member has quiesced. */
-    long sleeps() {
-        return world.failureDetector.sleeps();
+    long quiesceCount() {
+        return world.failureDetector.quiesceCount();
     }
 
     FaultCounts faults() {

@@ -1,9 +1,9 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Entry;
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.Membership;
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.model.NodeId;
 import io.millrace.protocol.record.RecordBatch;
 import java.nio.ByteBuffer;
 import java.util.Collection;
@@ -26,7 +26,7 @@ public final class SimulatedGroup {
     private final World world;
     private final NavigableMap<NodeId, ? extends Broker<?>> brokers;
     private final Clients clients;
-    private boolean over;
+    private boolean ended;
 
     SimulatedGroup(World world, NavigableMap<NodeId, ? extends Broker<?>> brokers, SplittableRandom random) {
         this.world = world;
@@ -43,20 +43,20 @@ public final class SimulatedGroup {
     }
 
     /** Starts clients that append and read records. */
-    public void isUsed() {
+    public void startClients() {
         clients.start();
     }
 
     void heal() {
         clients.stop();
-        world.faults = Faults.NONE;
+        world.faults = FaultProfile.NONE;
         world.members.values().forEach(member -> member.disk.storage().clearFaults());
-        world.shells().forEach(shell -> shell.disksTakeUpTo(4_000));
+        world.shells().forEach(shell -> shell.setDiskLatencyMicrosMax(4_000));
     }
 
     // Operations on a broker's local member
 
-    private Member member(int broker) {
+    private SimulatedMember member(int broker) {
         return Objects.requireNonNull(world.members.get(new NodeId(broker)));
     }
 
@@ -84,8 +84,8 @@ public final class SimulatedGroup {
 
     /** Deletes the log of the broker's member. This violates a property if the member is a voter. */
     public void delete(int broker) {
-        world.site.note("broker " + broker + " deletes " + world.name);
-        if (!over) {
+        world.environment.note("broker " + broker + " deletes " + world.name);
+        if (!ended) {
             world.checks.deletes(new NodeId(broker));
         }
         broker(broker).delete(member(broker));
@@ -93,34 +93,34 @@ public final class SimulatedGroup {
 
     /** Ends the group, after which its replicas may be deleted. */
     public void end() {
-        over = true;
+        ended = true;
         clients.stop();
     }
 
-    boolean isOver() {
-        return over;
+    boolean hasEnded() {
+        return ended;
     }
 
     /** Returns how many times the broker's member has started. A restarted member has forgotten earlier inputs. */
-    public int lives(int broker) {
-        return member(broker).lives();
+    public int startCount(int broker) {
+        return member(broker).startCount();
     }
 
     /** Sends the target voters to the broker's member. */
-    public void tellTarget(int broker, Collection<Integer> voters) {
-        tell(broker, new Input.Target(SimulatedBrokers.nodes(voters)));
+    public void setTarget(int broker, Collection<Integer> voters) {
+        deliver(broker, new Input.TargetVoters(SimulatedBrokers.nodes(voters)));
     }
 
     public void setMembers(int broker, Collection<Integer> voters, Collection<Integer> learners) {
-        tell(broker, new Input.Members(SimulatedBrokers.nodes(voters), SimulatedBrokers.nodes(learners)));
+        deliver(broker, new Input.TargetMembers(SimulatedBrokers.nodes(voters), SimulatedBrokers.nodes(learners)));
     }
 
     /** Asks the broker's member to transfer leadership, if it is the leader. */
-    public void tellToHandOver(int broker, int to) {
-        tell(broker, new Input.TransferLeadership(new NodeId(to)));
+    public void transferLeadership(int broker, int to) {
+        deliver(broker, new Input.TransferLeadership(new NodeId(to)));
     }
 
-    private void tell(int broker, Input input) {
+    private void deliver(int broker, Input input) {
         Shell shell = shell(broker);
         if (shell != null) {
             shell.deliver(input);
@@ -172,7 +172,7 @@ public final class SimulatedGroup {
     }
 
     /** Returns the state machine of the broker's member, or empty if it is down. */
-    public Optional<StateMachine> stateOn(int broker) {
+    public Optional<ObservableStateMachine> stateOn(int broker) {
         return Optional.ofNullable(shell(broker)).map(shell -> shell.partition().stateMachine());
     }
 
@@ -193,14 +193,14 @@ public final class SimulatedGroup {
     public void append(int broker, long value) {
         Shell shell = shell(broker);
         if (shell != null) {
-            shell.partition().produce(new Partition.Produce(value, 1, Batches.of(value, 1, 0)));
+            shell.partition().produce(new SimulatedPartition.Produce(value, 1, Batches.of(value, 1, 0)));
         }
     }
 
     // Final checks
 
     /** Returns whether the group has a leader and all members have applied identical logs. */
-    public boolean isWhole() {
+    public boolean hasConverged() {
         List<Shell> group = world.group();
         return !group.isEmpty()
                 && group.stream()
@@ -210,7 +210,7 @@ public final class SimulatedGroup {
     }
 
     /** Appends one more batch through a client. */
-    public void use() {
+    public void produce() {
         clients.produce();
     }
 
@@ -219,9 +219,9 @@ public final class SimulatedGroup {
     }
 
     /** Continues reading all records on the serving leader, and returns whether the end was reached. */
-    public boolean isReadThrough() {
+    public boolean scanAll() {
         return world.shells().stream()
                 .filter(shell -> shell.partition().isServing())
-                .anyMatch(shell -> shell.partition().readThrough());
+                .anyMatch(shell -> shell.partition().scanAll());
     }
 }

@@ -1,6 +1,6 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.HardState;
+import io.millrace.partition.raft.message.HardState;
 import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 

@@ -1,7 +1,7 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -22,10 +22,10 @@ final class SimulatedNetwork {
     private final Set<Link> cut = new HashSet<>();
     private final Map<Link, Long> lastArrivalMicros = new HashMap<>();
     private final FaultCounts counts;
-    private Faults.Network faults;
+    private FaultProfile.Network faults;
 
     SimulatedNetwork(
-            Timeline timeline, Trace trace, FaultCounts counts, SplittableRandom random, Faults.Network faults) {
+            Timeline timeline, Trace trace, FaultCounts counts, SplittableRandom random, FaultProfile.Network faults) {
         this.timeline = timeline;
         this.trace = trace;
         this.counts = counts;
@@ -42,7 +42,7 @@ final class SimulatedNetwork {
     }
 
     /** Removes all partitions and applies the given message faults from now on. */
-    void heal(Faults.Network from) {
+    void heal(FaultProfile.Network from) {
         cut.clear();
         faults = from;
     }
@@ -59,10 +59,10 @@ final class SimulatedNetwork {
             return;
         }
         Runnable arrival = () -> receiver.accept(message);
-        carry(link, arrival);
+        scheduleDelivery(link, arrival);
         if (random.nextDouble() < faults.duplication()) {
             counts.count(Fault.DUPLICATED);
-            carry(link, arrival);
+            scheduleDelivery(link, arrival);
         }
     }
 
@@ -70,20 +70,20 @@ final class SimulatedNetwork {
     void sendOnce(NodeId from, NodeId to, Runnable arrival) {
         Link link = new Link(from, to);
         if (!isLost(link)) {
-            carry(link, arrival);
+            scheduleDelivery(link, arrival);
         }
     }
 
     private boolean isLost(Link link) {
         boolean isCut = cut.contains(link);
         if (isCut || random.nextDouble() < faults.loss()) {
-            counts.count(isCut ? Fault.CUT_OFF : Fault.LOST);
+            counts.count(isCut ? Fault.DROPPED_BY_PARTITION : Fault.LOST);
             return true;
         }
         return false;
     }
 
-    private void carry(Link link, Runnable arrival) {
+    private void scheduleDelivery(Link link, Runnable arrival) {
         boolean delayed = random.nextDouble() < faults.longDelay();
         long delayMicrosMax = delayed ? faults.longDelayMicros() : faults.delayMicros();
         long arrivalMicros = timeline.nowMicros() + 50 + random.nextLong(delayMicrosMax);
@@ -94,7 +94,7 @@ final class SimulatedNetwork {
         if (arrivalMicros < last && faults.inOrder()) {
             arrivalMicros = last;
         } else if (arrivalMicros < last) {
-            counts.count(Fault.OVERTAKEN);
+            counts.count(Fault.REORDERED);
         }
         lastArrivalMicros.put(link, Math.max(last, arrivalMicros));
         timeline.at(arrivalMicros, arrival);

@@ -17,7 +17,7 @@ final class Simulation {
         long virtualMicros;
         long acknowledged;
         long reads;
-        long sleeps;
+        long quiesceCount;
         final FaultCounts faults = new FaultCounts();
 
         void add(SimulatedCluster done) {
@@ -26,7 +26,7 @@ final class Simulation {
             virtualMicros += done.virtualMicros();
             acknowledged += done.acknowledgedCount();
             reads += done.readCount();
-            sleeps += done.sleeps();
+            quiesceCount += done.quiesceCount();
             faults.add(done.faults());
         }
 
@@ -57,15 +57,15 @@ final class Simulation {
     }
 
     /**
-     * Runs seeds until {@code lastSeed} is done, {@code enough} returns true, or a seed fails. Seeds in progress are
+     * Runs seeds until {@code lastSeed} is done, {@code shouldStop} returns true, or a seed fails. Seeds in progress are
      * completed.
      *
      * @return the failure with the lowest seed, if any
      */
-    Optional<Failure> run(long lastSeed, int threads, BooleanSupplier enough) throws InterruptedException {
+    Optional<Failure> run(long lastSeed, int threads, BooleanSupplier shouldStop) throws InterruptedException {
         List<Thread> workers = new ArrayList<>();
         for (int i = 0; i < threads; i++) {
-            Thread worker = new Thread(() -> work(lastSeed, enough), "simulation-" + i);
+            Thread worker = new Thread(() -> work(lastSeed, shouldStop), "simulation-" + i);
             worker.setDaemon(true);
             worker.start();
             workers.add(worker);
@@ -78,8 +78,8 @@ final class Simulation {
         }
     }
 
-    private void work(long lastSeed, BooleanSupplier enough) {
-        while (!stopped && !enough.getAsBoolean()) {
+    private void work(long lastSeed, BooleanSupplier shouldStop) {
+        while (!stopped && !shouldStop.getAsBoolean()) {
             long seed = nextSeed.getAndIncrement();
             if (seed > lastSeed) {
                 return;
@@ -103,9 +103,9 @@ final class Simulation {
     }
 
     /** Reads the totals under their lock. */
-    <T> T totals(java.util.function.Function<Totals, T> reading) {
+    <T> T totals(java.util.function.Function<Totals, T> reader) {
         synchronized (totals) {
-            return reading.apply(totals);
+            return reader.apply(totals);
         }
     }
 }

@@ -12,8 +12,8 @@ public final class SimulationFailure extends AssertionError {
     }
 
     /** Wraps a failure and adds a description of the scenario and the latest events. */
-    SimulationFailure(SimulationFailure cause, String story) {
-        super(cause.getMessage() + "\n" + story, cause);
+    SimulationFailure(SimulationFailure cause, String report) {
+        super(cause.getMessage() + "\n" + report, cause);
         this.property = cause.property;
     }
 

@@ -29,13 +29,13 @@ class SimulationTest {
                     totals.virtualHours(),
                     totals.acknowledged,
                     totals.reads,
-                    totals.sleeps,
+                    totals.quiesceCount,
                     seconds,
                     totals.events / seconds,
                     totals.faults.toMap());
             assertThat(totals.acknowledged).isPositive();
             assertThat(totals.reads).isPositive();
-            assertThat(totals.sleeps).isPositive();
+            assertThat(totals.quiesceCount).isPositive();
             return totals;
         });
     }

@@ -18,7 +18,7 @@ final class Timeline {
     private final PriorityQueue<Event> events = new PriorityQueue<>();
     private long sequence;
     private long nowMicros;
-    private long happened;
+    private long eventCount;
 
     long nowMicros() {
         return nowMicros;
@@ -29,8 +29,8 @@ final class Timeline {
     }
 
     /** Returns the number of events that have run. */
-    long happened() {
-        return happened;
+    long eventCount() {
+        return eventCount;
     }
 
     void after(long micros, Runnable action) {
@@ -45,7 +45,7 @@ final class Timeline {
     void next() {
         Event event = events.remove();
         nowMicros = event.micros();
-        happened++;
+        eventCount++;
         event.action().run();
     }
 }

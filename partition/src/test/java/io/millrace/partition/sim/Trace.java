@@ -1,10 +1,10 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Input;
-import io.millrace.partition.raft.LogPosition;
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
-import io.millrace.partition.raft.Role;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Role;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -24,7 +24,7 @@ final class Trace {
      *
      * @param group the name of the group, or empty if the simulation has only one
      */
-    record Standing(String group, Role role, long term, long lastIndex, long durableIndex, long commitIndex) {
+    record MemberState(String group, Role role, long term, long lastIndex, long durableIndex, long commitIndex) {
         @Override
         public String toString() {
             return (group.isEmpty() ? "" : group + " ") + role.name().toLowerCase(Locale.ROOT) + " term " + term
@@ -51,14 +51,14 @@ final class Trace {
             long micros,
             @Nullable NodeId node,
             char mark,
-            Object what,
-            @Nullable Standing standing,
+            Object event,
+            @Nullable MemberState state,
             Map<NodeId, Lane> lanes) {}
 
-    private static final char HAPPENS = '●';
-    static final char STARTS = '▲';
-    static final char ENDS = '✗';
-    static final char BEFALLS = '■';
+    private static final char EVENT_MARK = '●';
+    static final char START_MARK = '▲';
+    static final char STOP_MARK = '✗';
+    static final char FAULT_MARK = '■';
 
     private final Timeline timeline;
     private final @Nullable Line[] lines = new Line[LINES];
@@ -72,29 +72,29 @@ final class Trace {
     }
 
     /** Records a step of a member and its resulting state. */
-    void at(NodeId node, Object what, Standing standing) {
-        at(node, HAPPENS, what, standing);
+    void at(NodeId node, Object event, MemberState state) {
+        at(node, EVENT_MARK, event, state);
     }
 
-    void at(NodeId node, char mark, Object what, Standing standing) {
-        add(new Line(timeline.nowMicros(), node, mark, what, standing, lanes));
-        mix(standing.role().name().hashCode() + ((long) node.value() << 32));
-        mix(standing.term());
-        mix(standing.lastIndex() + (standing.durableIndex() << 20) + (standing.commitIndex() << 40));
+    void at(NodeId node, char mark, Object event, MemberState state) {
+        add(new Line(timeline.nowMicros(), node, mark, event, state, lanes));
+        mix(state.role().name().hashCode() + ((long) node.value() << 32));
+        mix(state.term());
+        mix(state.lastIndex() + (state.durableIndex() << 20) + (state.commitIndex() << 40));
     }
 
     /** Records a fault that affects a member, which may be down. */
-    void befell(NodeId node, Object what) {
-        add(new Line(timeline.nowMicros(), node, BEFALLS, what, null, lanes));
+    void fault(NodeId node, Object event) {
+        add(new Line(timeline.nowMicros(), node, FAULT_MARK, event, null, lanes));
     }
 
     void lost(Message message) {
-        world(new Lost(message));
+        global(new Lost(message));
     }
 
     /** Records an event that is not specific to one member. */
-    void world(Object what) {
-        add(new Line(timeline.nowMicros(), null, ' ', what, null, lanes));
+    void global(Object event) {
+        add(new Line(timeline.nowMicros(), null, ' ', event, null, lanes));
     }
 
     /** Sets the status of a member. */
@@ -134,26 +134,26 @@ final class Trace {
         return SequenceChart.of(last);
     }
 
-    static String describe(Object what) {
-        if (what instanceof Input.Received received) {
+    static String describe(Object event) {
+        if (event instanceof Input.Received received) {
             return describe(received.message());
-        } else if (what instanceof Lost lost) {
+        } else if (event instanceof Lost lost) {
             return describe(lost.message()) + " is lost";
-        } else if (what instanceof Input.Sent sent) {
+        } else if (event instanceof Input.Sent sent) {
             return sent.lastIndex() < sent.firstIndex()
                     ? "nothing to send to " + sent.to()
                     : "sent " + sent.firstIndex() + " to " + sent.lastIndex() + " to " + sent.to();
-        } else if (what instanceof Message message) {
+        } else if (event instanceof Message message) {
             return message.from() + "→" + message.to() + " "
                     + message.getClass().getSimpleName() + " term " + message.term() + details(message);
-        } else if (what instanceof Input.Durable durable) {
+        } else if (event instanceof Input.Durable durable) {
             return "durable up to " + describe(durable.position()) + " (epoch " + durable.logEpoch() + ")";
-        } else if (what instanceof Input.Propose propose) {
+        } else if (event instanceof Input.Propose propose) {
             return "propose " + propose.payloads().size();
-        } else if (what instanceof Input.TimePassed) {
+        } else if (event instanceof Input.TimePassed) {
             return "time passed";
         }
-        return what.toString();
+        return event.toString();
     }
 
     private static String describe(LogPosition position) {
@@ -176,7 +176,7 @@ final class Trace {
             return " at " + rejected.previousIndex() + " hint " + describe(rejected.hint());
         } else if (message instanceof Message.InstallSnapshot install) {
             return " " + describe(install.snapshot().position()) + " bytes from " + install.offset() + " +"
-                    + install.piece().sizeBytes() + " of " + install.snapshot().sizeBytes();
+                    + install.chunk().sizeBytes() + " of " + install.snapshot().sizeBytes();
         } else if (message instanceof Message.SnapshotReceived received) {
             return " " + describe(received.snapshot().position()) + " has " + received.bytes();
         } else if (message instanceof Message.VoteRequest request) {

@@ -1,8 +1,8 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.Membership;
-import io.millrace.partition.raft.Message;
-import io.millrace.partition.raft.NodeId;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -20,8 +20,8 @@ final class World {
     final String name;
 
     final Scenario scenario;
-    final Conduct conduct;
-    final Site site;
+    final ShellBehavior behavior;
+    final Environment environment;
     final Timeline timeline;
     final Trace trace;
     final FaultCounts counts;
@@ -30,55 +30,55 @@ final class World {
     final LeaderChecks leaderChecks;
     final FailureDetector failureDetector;
     final History history;
-    final Supplier<StateMachine> stateMachines;
-    final TreeMap<NodeId, Member> members = new TreeMap<>();
-    Faults faults;
+    final Supplier<ObservableStateMachine> stateMachines;
+    final TreeMap<NodeId, SimulatedMember> members = new TreeMap<>();
+    FaultProfile faults;
     final MembershipChanges membershipChanges;
-    private final NavigableSet<NodeId> founders;
+    private final NavigableSet<NodeId> bootstrapVoters;
     private NavigableSet<NodeId> target = new TreeSet<>();
 
     /** Creates the only group of a simulation, with each member on its own machine. */
-    static World alone(
+    static World singleGroup(
             Scenario scenario,
-            Conduct conduct,
+            ShellBehavior behavior,
             Set<Property> unchecked,
-            Supplier<StateMachine> stateMachines,
+            Supplier<ObservableStateMachine> stateMachines,
             SplittableRandom random) {
-        Site site = new Site(random.split(), scenario.faults().network());
+        Environment environment = new Environment(random.split(), scenario.faults().network());
         NavigableMap<NodeId, Machine> machines = new TreeMap<>();
         for (int i = 1; i <= scenario.size() + scenario.learners(); i++) {
-            machines.put(new NodeId(i), new Machine(site.timeline));
+            machines.put(new NodeId(i), new Machine(environment.timeline));
         }
-        NavigableSet<NodeId> founders = new TreeSet<>(
+        NavigableSet<NodeId> bootstrapVoters = new TreeSet<>(
                 machines.headMap(new NodeId(scenario.size()), true).keySet());
-        return new World("", site, machines, founders, scenario, conduct, unchecked, stateMachines, random);
+        return new World("", environment, machines, bootstrapVoters, scenario, behavior, unchecked, stateMachines, random);
     }
 
     /**
      * Creates a group.
      *
      * @param machines the machines that can each host one member
-     * @param founders the bootstrap voters
+     * @param bootstrapVoters the bootstrap voters
      */
     World(
             String name,
-            Site site,
+            Environment environment,
             NavigableMap<NodeId, ? extends Machine> machines,
-            NavigableSet<NodeId> founders,
+            NavigableSet<NodeId> bootstrapVoters,
             Scenario scenario,
-            Conduct conduct,
+            ShellBehavior behavior,
             Set<Property> unchecked,
-            Supplier<StateMachine> stateMachines,
+            Supplier<ObservableStateMachine> stateMachines,
             SplittableRandom random) {
         this.name = name;
-        this.site = site;
-        this.timeline = site.timeline;
-        this.trace = site.trace;
-        this.counts = site.counts;
-        this.network = site.network;
-        this.founders = founders;
+        this.environment = environment;
+        this.timeline = environment.timeline;
+        this.trace = environment.trace;
+        this.counts = environment.counts;
+        this.network = environment.network;
+        this.bootstrapVoters = bootstrapVoters;
         this.scenario = scenario;
-        this.conduct = conduct;
+        this.behavior = behavior;
         this.faults = scenario.faults();
         this.stateMachines = stateMachines;
         this.checks = new SafetyChecks(this, unchecked);
@@ -86,13 +86,13 @@ final class World {
         this.history = new History(checks);
         this.failureDetector = new FailureDetector(this, random.split());
         this.membershipChanges = new MembershipChanges(this, random.split());
-        site.groups.add(this);
-        machines.forEach((id, machine) -> members.put(id, new Member(id, this, machine, random.split())));
+        environment.groups.add(this);
+        machines.forEach((id, machine) -> members.put(id, new SimulatedMember(id, this, machine, random.split())));
     }
 
     void send(Message message) {
         network.send(message, arrived -> {
-            Member to = members.get(arrived.to());
+            SimulatedMember to = members.get(arrived.to());
             if (to != null) {
                 to.receive(arrived);
             }
@@ -106,7 +106,7 @@ final class World {
 
     void setTarget(NavigableSet<NodeId> voters) {
         target = voters;
-        trace.world("target voters: " + voters);
+        trace.global("target voters: " + voters);
     }
 
     /** Updates a member's status in the trace. On shared machines, the broker does that instead. */
@@ -120,14 +120,14 @@ final class World {
         return random.nextDouble() < faults.stalls();
     }
 
-    boolean mayLosePowerAfterCut(SplittableRandom random) {
-        return faults.strikes().containsKey(Fault.POWER_FAILURE) && random.nextInt(5) == 0;
+    boolean mayLosePowerAfterTruncation(SplittableRandom random) {
+        return faults.faultWeights().containsKey(Fault.POWER_FAILURE) && random.nextInt(5) == 0;
     }
 
     /** Returns the shells of all running members. */
     List<Shell> shells() {
         List<Shell> shells = new ArrayList<>();
-        for (Member member : members.values()) {
+        for (SimulatedMember member : members.values()) {
             Shell shell = member.shell();
             if (shell != null) {
                 shells.add(shell);
@@ -141,7 +141,7 @@ final class World {
      */
     List<Shell> group() {
         return shells().stream()
-                .filter(Shell::believesToLead)
+                .filter(Shell::considersItselfLeader)
                 .max(Comparator.comparingLong(shell -> shell.core().term()))
                 .map(leader -> shells().stream()
                         .filter(shell -> leader.core().membership().contains(shell.id()))
@@ -150,11 +150,11 @@ final class World {
     }
 
     /** Returns the bootstrap membership. */
-    Membership founding() {
-        return Membership.ofVoters(founders);
+    Membership bootstrapMembership() {
+        return Membership.ofVoters(bootstrapVoters);
     }
 
-    boolean isFounder(NodeId id) {
-        return founders.contains(id);
+    boolean isBootstrapVoter(NodeId id) {
+        return bootstrapVoters.contains(id);
     }
 }

@@ -25,14 +25,14 @@ public final class ByteStrings {
 
     /** Returns the contents of the string. The result must not be modified. */
     public static Bytes toBytes(ByteString string) {
-        return takeOver(string);
+        return takeOwnership(string);
     }
 
     /**
      * Returns the array range that backs the string. The caller may modify that range if it holds the only reference to
      * the array, as is the case for a message parsed from its own array. The string must not be used afterwards.
      */
-    public static Bytes takeOver(ByteString string) {
+    public static Bytes takeOwnership(ByteString string) {
         List<Bytes> pieces = pieces(string);
         return pieces.size() == 1 ? pieces.get(0) : Bytes.wrap(string.toByteArray());
     }
@@ -60,12 +60,12 @@ public final class ByteStrings {
      * @param encoded the encoded message, which must not be modified afterwards
      * @throws InvalidProtocolBufferException if the input is not a valid message of this type
      */
-    public static <T> T parseSharing(Parser<T> parser, byte[] encoded) throws InvalidProtocolBufferException {
-        return parseSharing(parser, ByteBuffer.wrap(encoded));
+    public static <T> T parseAliased(Parser<T> parser, byte[] encoded) throws InvalidProtocolBufferException {
+        return parseAliased(parser, ByteBuffer.wrap(encoded));
     }
 
     /** Parses the remaining bytes of a heap buffer, aliasing its array in the same way. */
-    public static <T> T parseSharing(Parser<T> parser, ByteBuffer encoded) throws InvalidProtocolBufferException {
+    public static <T> T parseAliased(Parser<T> parser, ByteBuffer encoded) throws InvalidProtocolBufferException {
         CodedInputStream in = UnsafeByteOperations.unsafeWrap(encoded).newCodedInput();
         in.enableAliasing(true);
         T message = parser.parseFrom(in);

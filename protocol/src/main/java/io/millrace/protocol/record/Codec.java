@@ -27,7 +27,7 @@ import org.xerial.snappy.SnappyError;
  */
 final class Codec {
     /** The compression ratio assumed for the initial allocation. Text typically shrinks to about a quarter. */
-    private static final int RATIO_GUESSED = 4;
+    private static final int ESTIMATED_RATIO = 4;
 
     private static final int CAPACITY_INITIAL_MIN = 1024;
     private static final int GZIP_BUFFER_BYTES = 16 * 1024;
@@ -55,14 +55,14 @@ final class Codec {
      *
      * @param compression any codec except {@code NONE}
      */
-    static Bytes compress(Compression compression, Bytes plain) {
+    static Bytes compress(Compression compression, Bytes uncompressed) {
         try {
             if (compression == Compression.SNAPPY) {
-                return SnappyBlocks.compress(plain);
+                return SnappyBlocks.compress(uncompressed);
             }
-            ByteArrayOutputStream compressed = new ByteArrayOutputStream(plain.size() / 2 + CAPACITY_INITIAL_MIN);
-            try (OutputStream out = compressing(compression, compressed)) {
-                out.write(plain.unsafeArray(), plain.unsafeOffset(), plain.size());
+            ByteArrayOutputStream compressed = new ByteArrayOutputStream(uncompressed.size() / 2 + CAPACITY_INITIAL_MIN);
+            try (OutputStream out = compressingStream(compression, compressed)) {
+                out.write(uncompressed.unsafeArray(), uncompressed.unsafeOffset(), uncompressed.size());
             }
             return Bytes.wrap(compressed.toByteArray());
         } catch (IOException e) {
@@ -72,7 +72,7 @@ final class Codec {
         }
     }
 
-    private static OutputStream compressing(Compression compression, OutputStream out) throws IOException {
+    private static OutputStream compressingStream(Compression compression, OutputStream out) throws IOException {
         return switch (compression) {
             case GZIP -> new GZIPOutputStream(out, GZIP_BUFFER_BYTES);
             case LZ4 -> new LZ4FrameOutputStream(out, BLOCKSIZE.SIZE_64KB, FLG.Bits.BLOCK_INDEPENDENCE);
@@ -98,7 +98,7 @@ final class Codec {
             }
             InputStream source =
                     new ByteArrayInputStream(compressed.unsafeArray(), compressed.unsafeOffset(), compressed.size());
-            try (InputStream in = decompressing(compression, source)) {
+            try (InputStream in = decompressingStream(compression, source)) {
                 return readAll(in, initialCapacity(compressed, sizeMax), sizeMax);
             }
         } catch (EOFException e) {
@@ -111,7 +111,7 @@ final class Codec {
         }
     }
 
-    private static InputStream decompressing(Compression compression, InputStream in) throws IOException {
+    private static InputStream decompressingStream(Compression compression, InputStream in) throws IOException {
         return switch (compression) {
             case GZIP -> new GZIPInputStream(in, GZIP_BUFFER_BYTES);
             case LZ4 -> new LZ4FrameInputStream(in);
@@ -122,7 +122,7 @@ final class Codec {
     }
 
     static int initialCapacity(Bytes compressed, int sizeMax) {
-        long guess = Math.max((long) compressed.size() * RATIO_GUESSED, CAPACITY_INITIAL_MIN);
+        long guess = Math.max((long) compressed.size() * ESTIMATED_RATIO, CAPACITY_INITIAL_MIN);
         return (int) Math.min(guess, sizeMax);
     }
 

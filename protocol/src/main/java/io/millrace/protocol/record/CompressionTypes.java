@@ -21,7 +21,7 @@ public record CompressionTypes(Set<Compression> allowed) {
     public static final CompressionTypes ANY = new CompressionTypes(EnumSet.allOf(Compression.class));
 
     /** Fallback codecs in order of preference: the cheapest first, and no compression only as a last resort. */
-    private static final List<Compression> INSTEAD =
+    private static final List<Compression> FALLBACK_ORDER =
             List.of(Compression.LZ4, Compression.SNAPPY, Compression.ZSTD, Compression.GZIP, Compression.NONE);
 
     public CompressionTypes {
@@ -39,26 +39,26 @@ public record CompressionTypes(Set<Compression> allowed) {
     public static CompressionTypes of(String setting) {
         Set<Compression> named = EnumSet.noneOf(Compression.class);
         for (String name : setting.split(",", -1)) {
-            named.add(named(name.strip())
+            named.add(forName(name.strip())
                     .orElseThrow(() -> new IllegalArgumentException(
                             SETTING + " must be a comma-separated subset of " + ANY + ", but is " + setting)));
         }
         return new CompressionTypes(named);
     }
 
-    public boolean allow(Compression compression) {
+    public boolean allows(Compression compression) {
         return allowed.contains(compression);
     }
 
     /** Returns the given codec if it is allowed, and otherwise the preferred allowed codec. */
-    public Compression closestTo(Compression wanted) {
-        return allow(wanted)
-                ? wanted
-                : INSTEAD.stream().filter(this::allow).findFirst().orElseThrow();
+    public Compression closestTo(Compression preferred) {
+        return allows(preferred)
+                ? preferred
+                : FALLBACK_ORDER.stream().filter(this::allows).findFirst().orElseThrow();
     }
 
     /** Returns the codec with the given lower-case name, or empty if the name is unknown. */
-    public static Optional<Compression> named(String name) {
+    public static Optional<Compression> forName(String name) {
         return EnumSet.allOf(Compression.class).stream()
                 .filter(compression -> nameOf(compression).equals(name))
                 .findAny();

@@ -216,7 +216,7 @@ public final class RecordBatch {
      * Sets the {@link TimestampType#LOG_APPEND_TIME} of all records, in milliseconds since the epoch. Modifies the
      * underlying bytes.
      */
-    public void stampAppendTime(long millis) {
+    public void setLogAppendTime(long millis) {
         putShort(array, start + BatchLayout.ATTRIBUTES, (short) (attributes() | BatchLayout.LOG_APPEND_TIME_BIT));
         putLong(array, start + BatchLayout.MAX_TIMESTAMP, millis);
         putInt(array, start + BatchLayout.CRC, BatchLayout.crcOf(array, start, size));
@@ -268,9 +268,9 @@ public final class RecordBatch {
      * The uncompressed sizes of the records in a batch, in bytes and including their length fields.
      *
      * @param largest the size of the largest record
-     * @param all the total size of all records
+     * @param total the total size of all records
      */
-    public record RecordSizes(int largest, int all) {}
+    public record RecordSizes(int largest, int total) {}
 
     /** Calls {@link #validateRecords(int)} with {@link #DECOMPRESSED_BYTES_MAX}. */
     public RecordSizes validateRecords() {
@@ -288,7 +288,7 @@ public final class RecordBatch {
     public RecordSizes validateRecords(int decompressedBytesMax) {
         validate();
         int largest = 0;
-        int all = 0;
+        int total = 0;
         RecordCursor cursor = cursor(decompressedBytesMax);
         boolean createTime = timestampType() == TimestampType.CREATE_TIME;
         long max = NO_TIMESTAMP;
@@ -301,7 +301,7 @@ public final class RecordBatch {
             }
             max = Math.max(max, cursor.timestampMillis());
             largest = Math.max(largest, cursor.sizeInBytes());
-            all += cursor.sizeInBytes();
+            total += cursor.sizeInBytes();
         }
         if (max != maxTimestampMillis()) {
             throw corrupt(
@@ -309,7 +309,7 @@ public final class RecordBatch {
                     BatchLayout.MAX_TIMESTAMP,
                     "maximum timestamp is " + maxTimestampMillis() + ", but the largest record timestamp is " + max);
         }
-        return new RecordSizes(largest, all);
+        return new RecordSizes(largest, total);
     }
 
     /** Calls {@link #cursor(int)} with {@link #DECOMPRESSED_BYTES_MAX}. */

@@ -52,13 +52,13 @@ public final class RecordBatchBuilder {
      *
      * @throws IllegalArgumentException see {@link #RecordBatchBuilder(int)}
      */
-    public RecordBatchBuilder(int sizeMax, int sizeExpected) {
+    public RecordBatchBuilder(int sizeMax, int expectedSize) {
         if (sizeMax < RecordBatch.HEADER_SIZE) {
             throw new IllegalArgumentException(
                     "maximum batch size must be at least " + RecordBatch.HEADER_SIZE + " bytes, but is " + sizeMax);
         }
         this.sizeMax = sizeMax;
-        this.array = new byte[Math.min(sizeMax, Math.max(CAPACITY_INITIAL, sizeExpected))];
+        this.array = new byte[Math.min(sizeMax, Math.max(CAPACITY_INITIAL, expectedSize))];
     }
 
     /**
@@ -155,8 +155,8 @@ public final class RecordBatchBuilder {
      *
      * @throws IllegalStateException if the batch is empty or has already been built
      */
-    public Bytes build(Compression wanted) {
-        return build(wanted, CompressionTypes.ANY);
+    public Bytes build(Compression preferred) {
+        return build(preferred, CompressionTypes.ANY);
     }
 
     /**
@@ -166,14 +166,14 @@ public final class RecordBatchBuilder {
      *
      * @throws IllegalStateException if the batch is empty or has already been built
      */
-    public Bytes build(Compression wanted, CompressionTypes types) {
+    public Bytes build(Compression preferred, CompressionTypes types) {
         requireNotBuilt();
         if (count == 0) {
             throw new IllegalStateException("a batch must have at least one record");
         }
         built = true;
-        Compression closest = types.closestTo(wanted);
-        Compression compression = compress(closest, !types.allow(Compression.NONE)) ? closest : Compression.NONE;
+        Compression closest = types.closestTo(preferred);
+        Compression compression = compress(closest, !types.allows(Compression.NONE)) ? closest : Compression.NONE;
         putLong(array, BatchLayout.BASE_OFFSET, 0);
         putInt(array, BatchLayout.BATCH_LENGTH, end - BatchLayout.LENGTH_OVERHEAD);
         putInt(array, BatchLayout.PARTITION_LEADER_EPOCH, RecordBatch.NO_LEADER_EPOCH);
@@ -194,13 +194,13 @@ public final class RecordBatchBuilder {
      * Replaces the records with their compressed form if that is smaller or compression is mandatory. Returns whether
      * it did.
      */
-    private boolean compress(Compression wanted, boolean always) {
-        if (wanted == Compression.NONE) {
+    private boolean compress(Compression preferred, boolean mandatory) {
+        if (preferred == Compression.NONE) {
             return false;
         }
-        int plainSize = end - BatchLayout.RECORDS;
-        Bytes compressed = Codec.compress(wanted, Bytes.wrap(array, BatchLayout.RECORDS, plainSize));
-        if (compressed.size() >= plainSize && !always) {
+        int uncompressedSize = end - BatchLayout.RECORDS;
+        Bytes compressed = Codec.compress(preferred, Bytes.wrap(array, BatchLayout.RECORDS, uncompressedSize));
+        if (compressed.size() >= uncompressedSize && !mandatory) {
             return false;
         }
         if (BatchLayout.RECORDS + compressed.size() > array.length) {

@@ -199,12 +199,12 @@ public final class RecordCursor {
     }
 
     /** Reads the length of a field that must not extend past {@code end}. A length of -1 means null. */
-    private int readLength(int end, String what) {
+    private int readLength(int end, String fieldName) {
         int length = readVarint(end);
         if (length < -1 || length > end - at) {
             throw corrupt(
                     Reason.BAD_LENGTH,
-                    "invalid " + what + " length " + length + " with " + (end - at) + " bytes remaining in the record");
+                    "invalid " + fieldName + " length " + length + " with " + (end - at) + " bytes remaining in the record");
         }
         return length;
     }

@@ -24,17 +24,17 @@ final class SnappyBlocks {
 
     private SnappyBlocks() {}
 
-    static Bytes compress(Bytes plain) throws IOException {
-        int blocks = (plain.size() + BLOCK_SIZE - 1) / BLOCK_SIZE;
+    static Bytes compress(Bytes uncompressed) throws IOException {
+        int blocks = (uncompressed.size() + BLOCK_SIZE - 1) / BLOCK_SIZE;
         byte[] out = new byte[HEADER_SIZE + blocks * (Integer.BYTES + Snappy.maxCompressedLength(BLOCK_SIZE))];
         System.arraycopy(MAGIC, 0, out, 0, MAGIC.length);
         putInt(out, MAGIC.length, VERSION);
         putInt(out, MAGIC.length + Integer.BYTES, VERSION);
         int at = HEADER_SIZE;
-        for (int from = 0; from < plain.size(); from += BLOCK_SIZE) {
-            int size = Math.min(BLOCK_SIZE, plain.size() - from);
+        for (int from = 0; from < uncompressed.size(); from += BLOCK_SIZE) {
+            int size = Math.min(BLOCK_SIZE, uncompressed.size() - from);
             int length =
-                    Snappy.compress(plain.unsafeArray(), plain.unsafeOffset() + from, size, out, at + Integer.BYTES);
+                    Snappy.compress(uncompressed.unsafeArray(), uncompressed.unsafeOffset() + from, size, out, at + Integer.BYTES);
             putInt(out, at, length);
             at += Integer.BYTES + length;
         }
@@ -47,7 +47,7 @@ final class SnappyBlocks {
         int end = start + compressed.size();
         Output out = new Output(Codec.initialCapacity(compressed, sizeMax), sizeMax);
         if (!startsWithHeader(in, start, end)) {
-            out.unpack(in, start, compressed.size());
+            out.decompressBlock(in, start, compressed.size());
             return out.bytes();
         }
         int at = start + HEADER_SIZE;
@@ -57,7 +57,7 @@ final class SnappyBlocks {
             if (length < 0 || length > end - at) {
                 throw new IOException("invalid block length " + length + " with " + (end - at) + " bytes remaining");
             }
-            out.unpack(in, at, length);
+            out.decompressBlock(in, at, length);
             at += length;
         }
         return out.bytes();
@@ -77,14 +77,14 @@ final class SnappyBlocks {
             this.sizeMax = sizeMax;
         }
 
-        void unpack(byte[] in, int from, int length) throws IOException {
-            int unpacked = Snappy.uncompressedLength(in, from, length);
-            if (unpacked < 0 || unpacked > sizeMax - size) {
+        void decompressBlock(byte[] in, int from, int length) throws IOException {
+            int uncompressedSize = Snappy.uncompressedLength(in, from, length);
+            if (uncompressedSize < 0 || uncompressedSize > sizeMax - size) {
                 throw new Codec.TooLargeException(sizeMax);
             }
-            if (unpacked > array.length - size) {
+            if (uncompressedSize > array.length - size) {
                 long doubled = Math.min(2L * array.length, sizeMax);
-                array = Arrays.copyOf(array, (int) Math.max(doubled, size + unpacked));
+                array = Arrays.copyOf(array, (int) Math.max(doubled, size + uncompressedSize));
             }
             size += Snappy.uncompress(in, from, length, array, size);
         }

@@ -33,16 +33,16 @@ class ByteStringsTest {
     void encodedPiecesMatchProtobufOutput() throws InvalidProtocolBufferException {
         for (int size : new int[] {0, 1, 127, 128, 480, 500, 511, 512, 513, 1_000, 4_000}) {
             ByteString one = UnsafeByteOperations.unsafeWrap(log, 50, size);
-            FetchStreamResponse answer = FetchStreamResponse.newBuilder()
+            FetchStreamResponse response = FetchStreamResponse.newBuilder()
                     .setCorrelationId(300)
                     .setResponse(FetchResponse.newBuilder()
                             .setRecordBatches(one.concat(UnsafeByteOperations.unsafeWrap(log, 0, 700)))
                             .addRecords(Record.newBuilder().setOffset(4).setValue(one))
                             .setHighWatermark(1L << 40))
                     .build();
-            assertThat(joined(ByteStrings.encode(answer))).isEqualTo(answer.toByteArray());
-            assertThat(ByteStrings.parseSharing(FetchStreamResponse.parser(), joined(ByteStrings.encode(answer))))
-                    .isEqualTo(answer);
+            assertThat(joined(ByteStrings.encode(response))).isEqualTo(response.toByteArray());
+            assertThat(ByteStrings.parseAliased(FetchStreamResponse.parser(), joined(ByteStrings.encode(response))))
+                    .isEqualTo(response);
         }
         assertThat(ByteStrings.encode(FetchResponse.getDefaultInstance())).isEmpty();
     }

@@ -43,8 +43,8 @@ class CompressionTest {
         RecordBatch bomb = RecordBatch.at(batch(compression, new byte[4 * MIB]), 0);
 
         assertThat(bomb.validateRecords(records)).isEqualTo(new RecordBatch.RecordSizes(records, records));
-        assertRefused(Reason.TOO_LARGE, () -> bomb.validateRecords(records - 1));
-        assertRefused(Reason.TOO_LARGE, () -> bomb.cursor(1));
+        assertRejected(Reason.TOO_LARGE, () -> bomb.validateRecords(records - 1));
+        assertRejected(Reason.TOO_LARGE, () -> bomb.cursor(1));
     }
 
     @Test
@@ -61,9 +61,9 @@ class CompressionTest {
         byte[] plain = new byte[100_000];
         Arrays.fill(plain, (byte) 3);
 
-        Bytes unpacked = Codec.decompress(Compression.SNAPPY, Bytes.wrap(Snappy.compress(plain)), MIB);
+        Bytes decompressed = Codec.decompress(Compression.SNAPPY, Bytes.wrap(Snappy.compress(plain)), MIB);
 
-        assertThat(unpacked).isEqualTo(Bytes.wrap(plain));
+        assertThat(decompressed).isEqualTo(Bytes.wrap(plain));
     }
 
     @Property(tries = 2000)
@@ -72,16 +72,16 @@ class CompressionTest {
         for (int i = 0; i < value.length; i++) {
             value[i] = (byte) random.nextInt(4);
         }
-        byte[] damaged = batch(compression, value).toByteArray();
-        int section = damaged.length - RecordBatch.HEADER_SIZE;
+        byte[] corrupted = batch(compression, value).toByteArray();
+        int section = corrupted.length - RecordBatch.HEADER_SIZE;
         for (int flips = 1 + random.nextInt(3); flips > 0; flips--) {
-            damaged[RecordBatch.HEADER_SIZE + random.nextInt(section)] ^= (byte) (1 << random.nextInt(8));
+            corrupted[RecordBatch.HEADER_SIZE + random.nextInt(section)] ^= (byte) (1 << random.nextInt(8));
         }
 
         try {
-            RecordBatch.at(Bytes.wrap(Samples.sealed(damaged)), 0).validateRecords(MIB);
+            RecordBatch.at(Bytes.wrap(Samples.withValidCrc(corrupted)), 0).validateRecords(MIB);
         } catch (CorruptRecordBatchException e) {
-            assertThat(e.position()).isBetween(0, damaged.length);
+            assertThat(e.position()).isBetween(0, corrupted.length);
         }
     }
 
@@ -90,11 +90,11 @@ class CompressionTest {
     void rejectsTruncatedCompressedData(Compression compression) {
         byte[] whole = batch(compression, new byte[100_000]).toByteArray();
         for (int size = RecordBatch.HEADER_SIZE; size < whole.length; size++) {
-            byte[] cut = Arrays.copyOf(whole, size);
-            BatchLayout.putInt(cut, BatchLayout.BATCH_LENGTH, size - BatchLayout.LENGTH_OVERHEAD);
+            byte[] truncated = Arrays.copyOf(whole, size);
+            BatchLayout.putInt(truncated, BatchLayout.BATCH_LENGTH, size - BatchLayout.LENGTH_OVERHEAD);
 
             assertThatThrownBy(() ->
-                            RecordBatch.at(Bytes.wrap(Samples.sealed(cut)), 0).validateRecords(MIB))
+                            RecordBatch.at(Bytes.wrap(Samples.withValidCrc(truncated)), 0).validateRecords(MIB))
                     .isInstanceOf(CorruptRecordBatchException.class)
                     .hasMessageNotContainingAny("null", "Exception");
         }
@@ -102,22 +102,22 @@ class CompressionTest {
 
     @Test
     void rejectsRecordCountThatDoesNotMatchDecompressedRecords() {
-        byte[] lying = batch(Compression.GZIP, new byte[1_000]).toByteArray();
-        BatchLayout.putInt(lying, BatchLayout.RECORD_COUNT, 2);
-        BatchLayout.putInt(lying, BatchLayout.LAST_OFFSET_DELTA, 1);
+        byte[] wrongCount = batch(Compression.GZIP, new byte[1_000]).toByteArray();
+        BatchLayout.putInt(wrongCount, BatchLayout.RECORD_COUNT, 2);
+        BatchLayout.putInt(wrongCount, BatchLayout.LAST_OFFSET_DELTA, 1);
 
-        assertRefused(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.sealed(lying)), 0)
+        assertRejected(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(wrongCount)), 0)
                 .validateRecords());
     }
 
-    private static void assertRefused(Reason reason, Runnable reading) {
+    private static void assertRejected(Reason reason, Runnable read) {
         assertThatExceptionOfType(CorruptRecordBatchException.class)
-                .isThrownBy(reading::run)
+                .isThrownBy(read::run)
                 .returns(reason, CorruptRecordBatchException::reason);
     }
 
     private static Bytes batch(Compression compression, byte[] value) {
-        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.NO_BOUND);
+        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.UNBOUNDED);
         if (!builder.tryAppend(1, null, Bytes.wrap(value), List.of())) {
             throw new AssertionError("the record does not fit");
         }

@@ -56,7 +56,7 @@ class KafkaCompatibilityTest {
         kafka.producerId = id;
         kafka.producerEpoch = epoch;
         kafka.baseSequence = sequence;
-        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.NO_BOUND);
+        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.UNBOUNDED);
         Samples.appendAll(builder, records);
 
         Bytes ours = builder.producer(id, epoch, sequence).build();
@@ -131,7 +131,7 @@ class KafkaCompatibilityTest {
                 .next();
         theirs.setMaxTimestamp(TimestampType.LOG_APPEND_TIME, appendedMillis);
         Bytes stamped = Bytes.wrap(bytes.toByteArray());
-        RecordBatch.at(stamped, 0).stampAppendTime(appendedMillis);
+        RecordBatch.at(stamped, 0).setLogAppendTime(appendedMillis);
         assertThat(stamped).isEqualTo(own);
 
         RecordBatch ours = RecordBatch.at(own, 0);
@@ -178,7 +178,7 @@ class KafkaCompatibilityTest {
             repetitive.addAll(records);
         }
         List<StoredRecord> numbered = Samples.numbered(repetitive);
-        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.NO_BOUND);
+        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.UNBOUNDED);
         Samples.appendAll(builder, numbered);
 
         Bytes batch = builder.build(type);

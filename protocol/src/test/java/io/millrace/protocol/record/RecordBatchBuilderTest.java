@@ -23,11 +23,11 @@ class RecordBatchBuilderTest {
 
     @Property(tries = 300)
     void sizeIsKnownBeforeAppend(@ForAll("records") List<StoredRecord> records) {
-        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.NO_BOUND);
+        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.UNBOUNDED);
         for (StoredRecord r : records) {
-            long announced = builder.sizeWith(r.timestampMillis(), r.key(), r.value(), r.headers());
+            long predicted = builder.sizeWith(r.timestampMillis(), r.key(), r.value(), r.headers());
             Samples.appendAll(builder, List.of(r));
-            assertThat((long) builder.sizeInBytes()).isEqualTo(announced);
+            assertThat((long) builder.sizeInBytes()).isEqualTo(predicted);
             assertThat(RecordBatchBuilder.sizeOfBatchOf(r.key(), r.value(), r.headers()))
                     .isEqualTo(Samples.batchOf(List.of(r)).size());
         }
@@ -39,20 +39,20 @@ class RecordBatchBuilderTest {
     void batchNeverExceedsMaxSizeAndRejectedRecordLeavesItUnchanged(
             @ForAll("records") List<StoredRecord> records, @ForAll @IntRange(min = 61, max = 600) int sizeMax) {
         RecordBatchBuilder builder = new RecordBatchBuilder(sizeMax);
-        List<StoredRecord> taken = new ArrayList<>();
+        List<StoredRecord> appended = new ArrayList<>();
         for (StoredRecord r : records) {
             boolean fits = builder.sizeWith(r.timestampMillis(), r.key(), r.value(), r.headers()) <= sizeMax;
             assertThat(builder.tryAppend(r.timestampMillis(), r.key(), r.value(), r.headers()))
                     .isEqualTo(fits);
             if (fits) {
-                taken.add(r);
+                appended.add(r);
             }
         }
-        assertThat(builder.recordCount()).isEqualTo(taken.size());
-        if (!taken.isEmpty()) {
+        assertThat(builder.recordCount()).isEqualTo(appended.size());
+        if (!appended.isEmpty()) {
             Bytes batch = builder.build();
             assertThat(batch.size()).isLessThanOrEqualTo(sizeMax);
-            assertThat(batch).isEqualTo(Samples.batchOf(taken));
+            assertThat(batch).isEqualTo(Samples.batchOf(appended));
         }
     }
 

@@ -31,16 +31,16 @@ class RecordBatchCorruptionTest {
     void everyBitFlipIsDetectedExceptInLeaderAssignedFields() {
         byte[] batch = Samples.smallBatch().toByteArray();
         for (int bit = 0; bit < batch.length * 8; bit++) {
-            byte[] damaged = batch.clone();
-            damaged[bit / 8] ^= (byte) (1 << bit % 8);
+            byte[] corrupted = batch.clone();
+            corrupted[bit / 8] ^= (byte) (1 << bit % 8);
             int at = bit / 8;
             boolean sign = bit == 7; // The sign bit of the base offset, in its first byte.
-            boolean leaders = at < BatchLayout.BATCH_LENGTH
+            boolean isLeaderField = at < BatchLayout.BATCH_LENGTH
                     || (at >= BatchLayout.PARTITION_LEADER_EPOCH && at < BatchLayout.MAGIC);
-            if (leaders && !sign) {
-                RecordBatch.at(Bytes.wrap(damaged), 0).validateRecords();
+            if (isLeaderField && !sign) {
+                RecordBatch.at(Bytes.wrap(corrupted), 0).validateRecords();
             } else {
-                assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(damaged), 0).validate())
+                assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(corrupted), 0).validate())
                         .as("bit %d", bit)
                         .isInstanceOf(CorruptRecordBatchException.class);
             }
@@ -51,8 +51,8 @@ class RecordBatchCorruptionTest {
     void batchCutAtAnyPositionIsReportedAsTruncated() {
         Bytes batch = Samples.smallBatch();
         for (int size = 0; size < batch.size(); size++) {
-            Bytes cut = batch.slice(0, size);
-            assertReason(Reason.TRUNCATED, () -> RecordBatch.at(cut, 0));
+            Bytes truncated = batch.slice(0, size);
+            assertReason(Reason.TRUNCATED, () -> RecordBatch.at(truncated, 0));
         }
     }
 
@@ -60,13 +60,13 @@ class RecordBatchCorruptionTest {
     void truncatedBatchWithAdjustedLengthFailsChecksum() {
         Bytes batch = Samples.smallBatch();
         for (int size = RecordBatch.HEADER_SIZE; size < batch.size(); size++) {
-            byte[] cut = batch.slice(0, size).toByteArray();
-            BatchLayout.putInt(cut, BatchLayout.BATCH_LENGTH, size - BatchLayout.LENGTH_OVERHEAD);
+            byte[] truncated = batch.slice(0, size).toByteArray();
+            BatchLayout.putInt(truncated, BatchLayout.BATCH_LENGTH, size - BatchLayout.LENGTH_OVERHEAD);
             assertReason(
-                    Reason.BAD_CRC, () -> RecordBatch.at(Bytes.wrap(cut), 0).validate());
+                    Reason.BAD_CRC, () -> RecordBatch.at(Bytes.wrap(truncated), 0).validate());
             // With a recomputed checksum, record validation still fails.
-            Samples.sealed(cut);
-            assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(cut), 0).validateRecords())
+            Samples.withValidCrc(truncated);
+            assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(truncated), 0).validateRecords())
                     .isInstanceOf(CorruptRecordBatchException.class);
         }
     }
@@ -80,15 +80,15 @@ class RecordBatchCorruptionTest {
             int at = BatchLayout.ATTRIBUTES + random.nextInt(batch.length - BatchLayout.ATTRIBUTES);
             batch[at] = (byte) (random.nextBoolean() ? random.nextInt() : batch[at] ^ 1 << random.nextInt(8));
         }
-        Bytes damaged = Bytes.wrap(Samples.sealed(batch));
+        Bytes corrupted = Bytes.wrap(Samples.withValidCrc(batch));
         try {
-            RecordBatch.at(damaged, 0).validateRecords();
-        } catch (CorruptRecordBatchException refused) {
-            assertThat(refused.reason()).isNotEqualTo(Reason.BAD_CRC);
-            assertThat(refused.position()).isBetween(0, damaged.size());
+            RecordBatch.at(corrupted, 0).validateRecords();
+        } catch (CorruptRecordBatchException rejection) {
+            assertThat(rejection.reason()).isNotEqualTo(Reason.BAD_CRC);
+            assertThat(rejection.position()).isBetween(0, corrupted.size());
             return;
         }
-        assertThat(Samples.decode(damaged)).isEqualTo(KafkaOracle.decode(damaged));
+        assertThat(Samples.decode(corrupted)).isEqualTo(KafkaOracle.decode(corrupted));
     }
 
     @Property(tries = 20_000)
@@ -103,7 +103,7 @@ class RecordBatchCorruptionTest {
             Arrays.fill(garbage, BatchLayout.ATTRIBUTES, BatchLayout.LAST_OFFSET_DELTA, (byte) 0);
             Arrays.fill(garbage, BatchLayout.BASE_TIMESTAMP, BatchLayout.RECORD_COUNT, (byte) 0);
             garbage[BatchLayout.BASE_OFFSET] &= 0x7f;
-            Samples.sealed(garbage);
+            Samples.withValidCrc(garbage);
         }
         try {
             for (RecordBatch batch : RecordBatches.iterate(Bytes.wrap(garbage))) {
@@ -120,30 +120,30 @@ class RecordBatchCorruptionTest {
 
     @Test
     void eachInvalidHeaderFieldHasSpecificReason() {
-        header(Reason.BAD_MAGIC, b -> b[BatchLayout.MAGIC] = 1);
-        header(Reason.BAD_MAGIC, b -> b[BatchLayout.MAGIC] = -2);
-        header(Reason.BAD_LENGTH, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, 48));
-        header(Reason.BAD_LENGTH, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, Integer.MIN_VALUE));
-        header(Reason.TRUNCATED, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, Integer.MAX_VALUE));
-        header(Reason.TRUNCATED, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, b.length - 11));
-        header(Reason.BAD_ATTRIBUTES, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 0x40));
-        header(Reason.BAD_ATTRIBUTES, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 0x8000));
-        header(Reason.UNSUPPORTED_CODEC, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 5));
-        header(Reason.EMPTY, b -> BatchLayout.putInt(b, BatchLayout.RECORD_COUNT, 0));
-        header(Reason.BAD_COUNT, b -> BatchLayout.putInt(b, BatchLayout.RECORD_COUNT, -1));
-        header(Reason.BAD_COUNT, b -> BatchLayout.putInt(b, BatchLayout.LAST_OFFSET_DELTA, 1));
-        header(Reason.BAD_COUNT, b -> {
+        assertHeaderRejected(Reason.BAD_MAGIC, b -> b[BatchLayout.MAGIC] = 1);
+        assertHeaderRejected(Reason.BAD_MAGIC, b -> b[BatchLayout.MAGIC] = -2);
+        assertHeaderRejected(Reason.BAD_LENGTH, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, 48));
+        assertHeaderRejected(Reason.BAD_LENGTH, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, Integer.MIN_VALUE));
+        assertHeaderRejected(Reason.TRUNCATED, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, Integer.MAX_VALUE));
+        assertHeaderRejected(Reason.TRUNCATED, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, b.length - 11));
+        assertHeaderRejected(Reason.BAD_ATTRIBUTES, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 0x40));
+        assertHeaderRejected(Reason.BAD_ATTRIBUTES, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 0x8000));
+        assertHeaderRejected(Reason.UNSUPPORTED_CODEC, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 5));
+        assertHeaderRejected(Reason.EMPTY, b -> BatchLayout.putInt(b, BatchLayout.RECORD_COUNT, 0));
+        assertHeaderRejected(Reason.BAD_COUNT, b -> BatchLayout.putInt(b, BatchLayout.RECORD_COUNT, -1));
+        assertHeaderRejected(Reason.BAD_COUNT, b -> BatchLayout.putInt(b, BatchLayout.LAST_OFFSET_DELTA, 1));
+        assertHeaderRejected(Reason.BAD_COUNT, b -> {
             BatchLayout.putInt(b, BatchLayout.RECORD_COUNT, Integer.MAX_VALUE);
             BatchLayout.putInt(b, BatchLayout.LAST_OFFSET_DELTA, Integer.MAX_VALUE - 1);
         });
-        header(Reason.BAD_OFFSET, b -> BatchLayout.putLong(b, BatchLayout.BASE_OFFSET, -1));
-        header(Reason.BAD_OFFSET, b -> BatchLayout.putLong(b, BatchLayout.BASE_OFFSET, Long.MAX_VALUE));
-        header(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.BASE_TIMESTAMP, -2));
-        header(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, 99));
-        header(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, Long.MIN_VALUE));
-        header(Reason.BAD_PRODUCER, b -> BatchLayout.putLong(b, BatchLayout.PRODUCER_ID, -2));
-        header(Reason.BAD_PRODUCER, b -> BatchLayout.putLong(b, BatchLayout.PRODUCER_ID, 1));
-        header(Reason.BAD_PRODUCER, b -> {
+        assertHeaderRejected(Reason.BAD_OFFSET, b -> BatchLayout.putLong(b, BatchLayout.BASE_OFFSET, -1));
+        assertHeaderRejected(Reason.BAD_OFFSET, b -> BatchLayout.putLong(b, BatchLayout.BASE_OFFSET, Long.MAX_VALUE));
+        assertHeaderRejected(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.BASE_TIMESTAMP, -2));
+        assertHeaderRejected(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, 99));
+        assertHeaderRejected(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, Long.MIN_VALUE));
+        assertHeaderRejected(Reason.BAD_PRODUCER, b -> BatchLayout.putLong(b, BatchLayout.PRODUCER_ID, -2));
+        assertHeaderRejected(Reason.BAD_PRODUCER, b -> BatchLayout.putLong(b, BatchLayout.PRODUCER_ID, 1));
+        assertHeaderRejected(Reason.BAD_PRODUCER, b -> {
             BatchLayout.putLong(b, BatchLayout.PRODUCER_ID, 1);
             BatchLayout.putShort(b, BatchLayout.PRODUCER_EPOCH, (short) 0);
         });
@@ -151,30 +151,30 @@ class RecordBatchCorruptionTest {
 
     @Test
     void eachInvalidRecordFieldHasSpecificReason() {
-        record(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(-1));
-        record(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(5));
-        record(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(7));
-        record(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(9));
-        record(Reason.BAD_LENGTH, b -> Varint.write(b, LENGTH_AT, Integer.MAX_VALUE));
-        record(Reason.BAD_LENGTH, b -> Varint.write(b, LENGTH_AT, Integer.MIN_VALUE));
-        record(Reason.BAD_VARINT, b -> Varint.write(b, LENGTH_AT, 1L << 32));
-        record(Reason.BAD_VARINT, b -> Arrays.fill(b, LENGTH_AT, b.length, (byte) 0xff));
-        record(Reason.BAD_ATTRIBUTES, b -> b[ATTRIBUTES_AT] = 1);
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(-1));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(5));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(7));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[LENGTH_AT] = varint(9));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> Varint.write(b, LENGTH_AT, Integer.MAX_VALUE));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> Varint.write(b, LENGTH_AT, Integer.MIN_VALUE));
+        assertRecordRejected(Reason.BAD_VARINT, b -> Varint.write(b, LENGTH_AT, 1L << 32));
+        assertRecordRejected(Reason.BAD_VARINT, b -> Arrays.fill(b, LENGTH_AT, b.length, (byte) 0xff));
+        assertRecordRejected(Reason.BAD_ATTRIBUTES, b -> b[ATTRIBUTES_AT] = 1);
         // 100 - 64 does not match the base timestamp.
-        record(Reason.BAD_TIMESTAMP, b -> b[TIMESTAMP_DELTA_AT] = varint(-64));
-        record(Reason.BAD_TIMESTAMP, b -> b[TIMESTAMP_DELTA_AT] = varint(1));
-        record(Reason.BAD_LENGTH, b -> Arrays.fill(b, TIMESTAMP_DELTA_AT, b.length, (byte) 0xff));
-        record(Reason.BAD_OFFSET, b -> b[OFFSET_DELTA_AT] = varint(1));
-        record(Reason.BAD_OFFSET, b -> b[OFFSET_DELTA_AT] = varint(-1));
-        record(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(-2));
-        record(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(5));
-        record(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(4)); // Leaves no space for the value length.
-        record(Reason.BAD_LENGTH, b -> b[VALUE_LENGTH_AT] = varint(-2));
-        record(Reason.BAD_LENGTH, b -> b[VALUE_LENGTH_AT] = varint(63));
-        record(Reason.BAD_COUNT, b -> b[HEADER_COUNT_AT] = varint(-1));
-        record(Reason.BAD_COUNT, b -> b[HEADER_COUNT_AT] = varint(1));
+        assertRecordRejected(Reason.BAD_TIMESTAMP, b -> b[TIMESTAMP_DELTA_AT] = varint(-64));
+        assertRecordRejected(Reason.BAD_TIMESTAMP, b -> b[TIMESTAMP_DELTA_AT] = varint(1));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> Arrays.fill(b, TIMESTAMP_DELTA_AT, b.length, (byte) 0xff));
+        assertRecordRejected(Reason.BAD_OFFSET, b -> b[OFFSET_DELTA_AT] = varint(1));
+        assertRecordRejected(Reason.BAD_OFFSET, b -> b[OFFSET_DELTA_AT] = varint(-1));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(-2));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(5));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(4)); // Leaves no space for the value length.
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[VALUE_LENGTH_AT] = varint(-2));
+        assertRecordRejected(Reason.BAD_LENGTH, b -> b[VALUE_LENGTH_AT] = varint(63));
+        assertRecordRejected(Reason.BAD_COUNT, b -> b[HEADER_COUNT_AT] = varint(-1));
+        assertRecordRejected(Reason.BAD_COUNT, b -> b[HEADER_COUNT_AT] = varint(1));
         // A maximum timestamp that no record has.
-        record(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, 101));
+        assertRecordRejected(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, 101));
     }
 
     @Test
@@ -185,10 +185,10 @@ class RecordBatchCorruptionTest {
         RecordBatch.at(batch, 0).validateRecords();
         int secondDeltaAt = BatchLayout.RECORDS + BatchLayout.RECORD_SIZE_MIN + 2;
         for (long delta : new long[] {Long.MAX_VALUE, Long.MAX_VALUE - 4, Long.MIN_VALUE + 1}) {
-            byte[] damaged = batch.toByteArray();
-            Varint.write(damaged, secondDeltaAt, delta);
+            byte[] corrupted = batch.toByteArray();
+            Varint.write(corrupted, secondDeltaAt, delta);
             assertThat(Varint.sizeOf(delta)).isEqualTo(10);
-            assertReason(Reason.BAD_TIMESTAMP, () -> RecordBatch.at(Bytes.wrap(Samples.sealed(damaged)), 0)
+            assertReason(Reason.BAD_TIMESTAMP, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(corrupted)), 0)
                     .validateRecords());
         }
     }
@@ -199,7 +199,7 @@ class RecordBatchCorruptionTest {
                 .toByteArray();
         Arrays.fill(batch, TIMESTAMP_DELTA_AT, TIMESTAMP_DELTA_AT + 9, (byte) 0x80);
         batch[TIMESTAMP_DELTA_AT + 9] = 2;
-        assertReason(Reason.BAD_VARINT, () -> RecordBatch.at(Bytes.wrap(Samples.sealed(batch)), 0)
+        assertReason(Reason.BAD_VARINT, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0)
                 .validateRecords());
     }
 
@@ -210,26 +210,26 @@ class RecordBatchCorruptionTest {
 
         byte[] headers = two.toByteArray();
         headers[HEADER_COUNT_AT] = varint(1);
-        assertReason(Reason.BAD_COUNT, () -> RecordBatch.at(Bytes.wrap(Samples.sealed(headers)), 0)
+        assertReason(Reason.BAD_COUNT, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(headers)), 0)
                 .validateRecords());
 
         byte[] value = two.toByteArray();
         value[VALUE_LENGTH_AT] = varint(3);
-        assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.sealed(value)), 0)
+        assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(value)), 0)
                 .validateRecords());
 
         byte[] count = two.toByteArray();
         count[HEADER_COUNT_AT] = (byte) 0x80; // The varint continues into the length of the next record.
-        assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.sealed(count)), 0)
+        assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(count)), 0)
                 .validateRecords());
     }
 
     @Test
     void rejectsBytesAfterLastRecord() {
-        byte[] batch = plain();
+        byte[] batch = singleRecordBatch();
         byte[] longer = Arrays.copyOf(batch, batch.length + 1);
         BatchLayout.putInt(longer, BatchLayout.BATCH_LENGTH, longer.length - BatchLayout.LENGTH_OVERHEAD);
-        RecordBatch trailing = RecordBatch.at(Bytes.wrap(Samples.sealed(longer)), 0);
+        RecordBatch trailing = RecordBatch.at(Bytes.wrap(Samples.withValidCrc(longer)), 0);
         trailing.validate();
         assertReason(Reason.BAD_LENGTH, trailing::validateRecords);
     }
@@ -250,17 +250,17 @@ class RecordBatchCorruptionTest {
                 List.of(new StoredRecord(0, 100, null, null, List.of(new Header("ab", Bytes.utf8("cd"))))));
         int keyLengthAt = BatchLayout.RECORDS + 7;
         int valueLengthAt = keyLengthAt + 3;
-        for (byte lie : new byte[] {varint(-1), varint(-2), varint(6), varint(63), (byte) 0x80}) {
+        for (byte corruption : new byte[] {varint(-1), varint(-2), varint(6), varint(63), (byte) 0x80}) {
             byte[] batch = oneHeader.toByteArray();
-            batch[keyLengthAt] = lie;
+            batch[keyLengthAt] = corruption;
             assertThatThrownBy(() ->
-                            RecordBatch.at(Bytes.wrap(Samples.sealed(batch)), 0).validateRecords())
+                            RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0).validateRecords())
                     .isInstanceOf(CorruptRecordBatchException.class);
         }
-        for (byte lie : new byte[] {varint(-1), varint(-2), varint(1), varint(3), varint(63), (byte) 0x80}) {
+        for (byte corruption : new byte[] {varint(-1), varint(-2), varint(1), varint(3), varint(63), (byte) 0x80}) {
             byte[] batch = oneHeader.toByteArray();
-            batch[valueLengthAt] = lie;
-            assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.sealed(batch)), 0)
+            batch[valueLengthAt] = corruption;
+            assertReason(Reason.BAD_LENGTH, () -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0)
                     .validateRecords());
         }
     }
@@ -270,7 +270,7 @@ class RecordBatchCorruptionTest {
         byte[] batch = Samples.batchOf(List.of(new StoredRecord(0, 100, null, null, List.of(new Header("ab", null)))))
                 .toByteArray();
         batch[BatchLayout.RECORDS + 8] = (byte) 0xff;
-        Bytes sealed = Bytes.wrap(Samples.sealed(batch));
+        Bytes sealed = Bytes.wrap(Samples.withValidCrc(batch));
 
         RecordBatch.at(sealed, 0).validateRecords();
 
@@ -280,10 +280,10 @@ class RecordBatchCorruptionTest {
 
     @Test
     void errorReportsReasonAndPosition() {
-        byte[] good = plain();
-        byte[] bad = plain();
+        byte[] good = singleRecordBatch();
+        byte[] bad = singleRecordBatch();
         bad[OFFSET_DELTA_AT] = varint(3);
-        Samples.sealed(bad);
+        Samples.withValidCrc(bad);
         byte[] both = Arrays.copyOf(good, good.length + bad.length);
         System.arraycopy(bad, 0, both, good.length, bad.length);
 
@@ -298,15 +298,15 @@ class RecordBatchCorruptionTest {
 
     @Test
     void corruptRecordDoesNotPreventReadingBatchHeader() {
-        byte[] batch = plain();
+        byte[] batch = singleRecordBatch();
         batch[KEY_LENGTH_AT] = varint(50);
-        RecordBatch damaged = RecordBatch.at(Bytes.wrap(Samples.sealed(batch)), 0);
-        damaged.validate();
-        assertThat(damaged.recordCount()).isEqualTo(1);
-        assertReason(Reason.BAD_LENGTH, () -> damaged.records().iterator().next());
+        RecordBatch corrupted = RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0);
+        corrupted.validate();
+        assertThat(corrupted.recordCount()).isEqualTo(1);
+        assertReason(Reason.BAD_LENGTH, () -> corrupted.records().iterator().next());
     }
 
-    private static byte[] plain() {
+    private static byte[] singleRecordBatch() {
         return Samples.batchOf(List.of(new StoredRecord(0, 100, Bytes.utf8("k"), Bytes.utf8("v"), List.of())))
                 .toByteArray();
     }
@@ -319,17 +319,17 @@ class RecordBatchCorruptionTest {
         return one[0];
     }
 
-    private static void header(Reason reason, Consumer<byte[]> lie) {
-        byte[] batch = plain();
-        lie.accept(batch);
-        Samples.sealed(batch);
+    private static void assertHeaderRejected(Reason reason, Consumer<byte[]> corruption) {
+        byte[] batch = singleRecordBatch();
+        corruption.accept(batch);
+        Samples.withValidCrc(batch);
         assertReason(reason, () -> RecordBatch.at(Bytes.wrap(batch), 0).validate());
     }
 
-    private static void record(Reason reason, Consumer<byte[]> lie) {
-        byte[] batch = plain();
-        lie.accept(batch);
-        Samples.sealed(batch);
+    private static void assertRecordRejected(Reason reason, Consumer<byte[]> corruption) {
+        byte[] batch = singleRecordBatch();
+        corruption.accept(batch);
+        Samples.withValidCrc(batch);
         RecordBatch.at(Bytes.wrap(batch), 0).validate();
         assertReason(reason, () -> RecordBatch.at(Bytes.wrap(batch), 0).validateRecords());
     }

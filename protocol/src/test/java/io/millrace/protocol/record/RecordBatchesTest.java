@@ -136,7 +136,7 @@ class RecordBatchesTest {
     }
 
     private static RecordBatch batchOfRecords(int count) {
-        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.NO_BOUND);
+        RecordBatchBuilder builder = new RecordBatchBuilder(Samples.UNBOUNDED);
         for (int i = 0; i < count; i++) {
             List<Header> headers = List.of(new Header("h", Bytes.utf8("v")));
             Samples.appendAll(builder, List.of(new StoredRecord(i, i, Bytes.utf8("k"), Bytes.utf8("v"), headers)));

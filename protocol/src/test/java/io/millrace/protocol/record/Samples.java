@@ -10,7 +10,7 @@ import net.jqwik.api.Tuple;
 
 /** Sample records and batches for tests. */
 final class Samples {
-    static final int NO_BOUND = Integer.MAX_VALUE - 8;
+    static final int UNBOUNDED = Integer.MAX_VALUE - 8;
 
     private Samples() {}
 
@@ -62,7 +62,7 @@ final class Samples {
     }
 
     static Bytes batchOf(List<StoredRecord> records) {
-        RecordBatchBuilder builder = new RecordBatchBuilder(NO_BOUND);
+        RecordBatchBuilder builder = new RecordBatchBuilder(UNBOUNDED);
         appendAll(builder, records);
         return builder.build();
     }
@@ -77,7 +77,7 @@ final class Samples {
 
     /** Returns a batch that covers the edge cases: null and empty fields, headers, and decreasing timestamps. */
     static Bytes smallBatch() {
-        RecordBatchBuilder builder = new RecordBatchBuilder(NO_BOUND).producer(77, (short) 3, 1000);
+        RecordBatchBuilder builder = new RecordBatchBuilder(UNBOUNDED).producer(77, (short) 3, 1000);
         appendAll(
                 builder,
                 List.of(
@@ -100,7 +100,7 @@ final class Samples {
     }
 
     /** Recomputes the checksum in place, so that a modified batch passes the checksum check. */
-    static byte[] sealed(byte[] batch) {
+    static byte[] withValidCrc(byte[] batch) {
         BatchLayout.putInt(batch, BatchLayout.CRC, BatchLayout.crcOf(batch, 0, batch.length));
         return batch;
     }

@@ -3,7 +3,7 @@ package com.example.orders;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.protocol.Bytes;
 import java.util.concurrent.CompletableFuture;
 
@@ -21,7 +21,7 @@ final class Orders implements AutoCloseable {
     }
 
     /** Returns a future that completes when the order is on disk on a majority of the replicas. */
-    CompletableFuture<RecordPosition> publish(String customer, String order) {
+    CompletableFuture<RecordMetadata> publish(String customer, String order) {
         return producer.send(ProducerRecord.of(TOPIC, Bytes.utf8(customer), Bytes.utf8(order)));
     }
 

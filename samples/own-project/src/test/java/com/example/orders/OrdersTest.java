@@ -8,7 +8,7 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.testkit.EmbeddedCluster;
 import io.millrace.testkit.MillraceExtension;
 import java.time.Duration;
@@ -31,7 +31,7 @@ class OrdersTest {
         try (MillraceClient client = cluster.client()) {
             client.admin().createTopic(Orders.TOPIC, 3, Admin.REPLICATION_FACTOR_DEFAULT);
             Map<String, List<String>> published = new HashMap<>();
-            List<CompletableFuture<RecordPosition>> results = new ArrayList<>();
+            List<CompletableFuture<RecordMetadata>> results = new ArrayList<>();
 
             try (Orders orders = new Orders(client)) {
                 for (int i = 0; i < ORDERS; i++) {

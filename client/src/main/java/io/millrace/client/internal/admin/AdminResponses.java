@@ -6,11 +6,11 @@ import io.millrace.client.admin.BrokerHealth;
 import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.ClusterDescription;
 import io.millrace.client.admin.GroupDescription;
-import io.millrace.client.admin.LeaderPlan;
-import io.millrace.client.admin.MovePlan;
+import io.millrace.client.admin.LeaderRebalancePlan;
+import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.QuorumDescription;
-import io.millrace.client.admin.ReplicaPlan;
+import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.HostPort;
 import io.millrace.protocol.TopicPartition;
@@ -176,31 +176,31 @@ final class AdminResponses {
                         .toList());
     }
 
-    static LeaderPlan leaderPlan(RebalanceLeadersResponse response) {
-        return new LeaderPlan(
+    static LeaderRebalancePlan leaderPlan(RebalanceLeadersResponse response) {
+        return new LeaderRebalancePlan(
                 response.getMovesList().stream()
-                        .map(move -> new LeaderPlan.Move(
+                        .map(move -> new LeaderRebalancePlan.Transfer(
                                 move.getTopic(), move.getPartition(), move.getFrom(), move.getTo(), move.getReason()))
                         .toList(),
                 response.getBrokersList().stream()
-                        .map(share -> new LeaderPlan.BrokerShare(share.getBrokerId(), share.getBefore(), share.getAfter()))
+                        .map(share -> new LeaderRebalancePlan.LeaderLoad(share.getBrokerId(), share.getBefore(), share.getAfter()))
                         .toList());
     }
 
-    static ReplicaPlan replicaPlan(RebalanceReplicasResponse response) {
-        return new ReplicaPlan(
+    static ReplicaRebalancePlan replicaPlan(RebalanceReplicasResponse response) {
+        return new ReplicaRebalancePlan(
                 response.getMovesList().stream().map(AdminResponses::plannedReassignment).toList(),
                 response.getBrokersList().stream().map(AdminResponses::brokerLoad).toList(),
                 response.getRecommended(),
                 response.getInProgress());
     }
 
-    private static ReplicaPlan.BrokerShare brokerLoad(ReplicaLoad load) {
-        return new ReplicaPlan.BrokerShare(load.getBrokerId(), replicaLoad(load.getBefore()), replicaLoad(load.getAfter()));
+    private static ReplicaRebalancePlan.BrokerLoad brokerLoad(ReplicaLoad load) {
+        return new ReplicaRebalancePlan.BrokerLoad(load.getBrokerId(), replicaLoad(load.getBefore()), replicaLoad(load.getAfter()));
     }
 
-    private static ReplicaPlan.Held replicaLoad(ReplicaLoad.Totals load) {
-        return new ReplicaPlan.Held(
+    private static ReplicaRebalancePlan.Load replicaLoad(ReplicaLoad.Totals load) {
+        return new ReplicaRebalancePlan.Load(
                 load.getReplicas(),
                 load.getPreferredLeaders(),
                 load.getBytesInPerSecond(),
@@ -208,15 +208,15 @@ final class AdminResponses {
                 load.getRelativeLoad());
     }
 
-    static MovePlan reassignmentPlan(io.millrace.protocol.v1.ReassignmentPlan plan) {
-        return new MovePlan(
+    static ReassignmentPlan reassignmentPlan(io.millrace.protocol.v1.ReassignmentPlan plan) {
+        return new ReassignmentPlan(
                 plan.getMovesList().stream().map(AdminResponses::plannedReassignment).toList(),
                 plan.getBrokersList().stream().map(AdminResponses::brokerLoad).toList(),
                 plan.getWarningsList());
     }
 
-    private static MovePlan.Move plannedReassignment(io.millrace.protocol.v1.Move planned) {
-        return new MovePlan.Move(
+    private static ReassignmentPlan.Reassignment plannedReassignment(io.millrace.protocol.v1.Move planned) {
+        return new ReassignmentPlan.Reassignment(
                 new TopicPartition(planned.getTopic(), planned.getPartition()),
                 planned.getFromList(),
                 planned.getToList(),
@@ -257,7 +257,7 @@ final class AdminResponses {
                                 member.getTemporarilyLeft()))
                         .toList(),
                 response.getPartitionsList().stream()
-                        .map(partition -> new GroupDescription.PartitionOfGroup(
+                        .map(partition -> new GroupDescription.PartitionProgress(
                                 new TopicPartition(partition.getTopic(), partition.getPartition()),
                                 partition.hasMemberId() ? Optional.of(partition.getMemberId()) : Optional.empty(),
                                 optional(partition.hasCommittedOffset(), partition.getCommittedOffset()),

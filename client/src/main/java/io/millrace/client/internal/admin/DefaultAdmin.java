@@ -8,20 +8,20 @@ import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.ClusterDescription;
 import io.millrace.client.admin.GroupDescription;
 import io.millrace.client.admin.GroupListing;
-import io.millrace.client.admin.LeaderPlan;
-import io.millrace.client.admin.MovePlan;
+import io.millrace.client.admin.LeaderRebalancePlan;
+import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.QuorumDescription;
-import io.millrace.client.admin.ReplicaPlan;
+import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.internal.network.Calls;
-import io.millrace.client.internal.network.Calls.Reply;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.util.Durations;
@@ -77,9 +77,9 @@ public final class DefaultAdmin implements Admin {
     private static final Duration HEALTH_TIMEOUT = Duration.ofSeconds(4);
 
     private final ClientSettings settings;
-    private final Calls calls;
+    private final RetryingCaller calls;
 
-    public DefaultAdmin(ClientSettings settings, Calls calls) {
+    public DefaultAdmin(ClientSettings settings, RetryingCaller calls) {
         this.settings = settings;
         this.calls = calls;
     }
@@ -96,12 +96,12 @@ public final class DefaultAdmin implements Admin {
                 .setPartitions(newTopic.partitions())
                 .setReplicationFactor(newTopic.replicationFactor())
                 .addAllAssignment(assignment(newTopic.assignment()))
-                .putAllSettings(newTopic.settings())
+                .putAllSettings(newTopic.configs())
                 .setLeaderWaitMillis(millis(leaderWait))
                 .build();
         Topic topic = Futures.await(change(AdminServiceGrpc.getCreateTopicMethod(), request))
                 .getTopic();
-        calls.metadata().learn(topic);
+        calls.metadata().merge(topic);
         return AdminResponses.topic(topic, List.of());
     }
 
@@ -114,15 +114,15 @@ public final class DefaultAdmin implements Admin {
     public TopicDescription alterTopic(TopicChange change, Duration leaderWait) {
         AlterTopicRequest request = AlterTopicRequest.newBuilder()
                 .setName(change.name())
-                .putAllSettings(change.settings())
-                .addAllResetSettings(change.reset())
+                .putAllSettings(change.configs())
+                .addAllResetSettings(change.resetConfigs())
                 .setPartitions(change.partitions())
                 .addAllAssignment(assignment(change.assignment()))
                 .setLeaderWaitMillis(millis(leaderWait))
                 .build();
         Topic topic = Futures.await(change(AdminServiceGrpc.getAlterTopicMethod(), request))
                 .getTopic();
-        calls.metadata().learn(topic);
+        calls.metadata().merge(topic);
         return AdminResponses.topic(topic, List.of());
     }
 
@@ -165,14 +165,14 @@ public final class DefaultAdmin implements Admin {
     }
 
     @Override
-    public LeaderPlan rebalanceLeaders(boolean dryRun) {
+    public LeaderRebalancePlan rebalanceLeaders(boolean dryRun) {
         RebalanceLeadersRequest request =
                 RebalanceLeadersRequest.newBuilder().setDryRun(dryRun).build();
         return AdminResponses.leaderPlan(Futures.await(change(AdminServiceGrpc.getRebalanceLeadersMethod(), request)));
     }
 
     @Override
-    public ReplicaPlan rebalanceReplicas(boolean dryRun) {
+    public ReplicaRebalancePlan rebalanceReplicas(boolean dryRun) {
         return rebalanceReplicas(
                 RebalanceReplicasRequest.newBuilder().setDryRun(dryRun).build());
     }
@@ -182,7 +182,7 @@ public final class DefaultAdmin implements Admin {
         rebalanceReplicas(RebalanceReplicasRequest.newBuilder().setStop(true).build());
     }
 
-    private ReplicaPlan rebalanceReplicas(RebalanceReplicasRequest request) {
+    private ReplicaRebalancePlan rebalanceReplicas(RebalanceReplicasRequest request) {
         return AdminResponses.replicaPlan(Futures.await(change(AdminServiceGrpc.getRebalanceReplicasMethod(), request)));
     }
 
@@ -197,8 +197,8 @@ public final class DefaultAdmin implements Admin {
         SortedMap<Integer, BrokerHealth> healthByBroker = new ConcurrentSkipListMap<>();
         List<CompletableFuture<?>> requests = new ArrayList<>();
         for (ClusterDescription.BrokerDescription broker : brokers) {
-            requests.add(calls.once(
-                            broker.client(),
+            requests.add(calls.callOnce(
+                            broker.address(),
                             ClusterServiceGrpc.getGetHealthMethod(),
                             GetHealthRequest.getDefaultInstance(),
                             HEALTH_TIMEOUT)
@@ -220,7 +220,7 @@ public final class DefaultAdmin implements Admin {
     }
 
     @Override
-    public MovePlan drainBroker(int broker, boolean dryRun) {
+    public ReassignmentPlan drainBroker(int broker, boolean dryRun) {
         DrainBrokerRequest request = DrainBrokerRequest.newBuilder()
                 .setBrokerId(broker)
                 .setDryRun(dryRun)
@@ -282,18 +282,18 @@ public final class DefaultAdmin implements Admin {
         }
         HostPort address = describeCluster().brokers().stream()
                 .filter(candidate -> candidate.id() == broker.getAsInt())
-                .map(ClusterDescription.BrokerDescription::client)
+                .map(ClusterDescription.BrokerDescription::address)
                 .findFirst()
                 .orElseThrow(() -> new MillraceException(
-                        FailureReason.UNKNOWN_BROKER,
+                        ErrorCode.UNKNOWN_BROKER,
                         "Broker " + broker.getAsInt() + " is not registered in the cluster",
                         Map.of("broker", "" + broker.getAsInt())));
-        return AdminResponses.brokerConfig(Futures.await(calls.once(
+        return AdminResponses.brokerConfig(Futures.await(calls.callOnce(
                 address, AdminServiceGrpc.getDescribeBrokerConfigMethod(), request, settings.attemptTimeout())));
     }
 
     @Override
-    public MovePlan reassignPartitions(
+    public ReassignmentPlan reassignPartitions(
             Map<TopicPartition, List<Integer>> destinations, boolean dryRun, boolean replace) {
         ReassignPartitionsRequest.Builder request =
                 ReassignPartitionsRequest.newBuilder().setDryRun(dryRun).setReplace(replace);
@@ -305,7 +305,7 @@ public final class DefaultAdmin implements Admin {
     }
 
     @Override
-    public MovePlan setReplicationFactor(String topic, int replicationFactor, boolean dryRun, boolean replace) {
+    public ReassignmentPlan setReplicationFactor(String topic, int replicationFactor, boolean dryRun, boolean replace) {
         ReassignPartitionsRequest request = ReassignPartitionsRequest.newBuilder()
                 .setTopic(TopicReplication.newBuilder().setTopic(topic).setReplicationFactor(replicationFactor))
                 .setDryRun(dryRun)
@@ -400,8 +400,8 @@ public final class DefaultAdmin implements Admin {
      * @param repeatable whether the request is idempotent, and may be retried after an unknown outcome
      */
     private <Q, S> CompletableFuture<S> change(MethodDescriptor<Q, S> method, Q request, boolean repeatable) {
-        return calls.call(new Calls.Request<>(
-                        method, request, Calls.Route.AnyBroker.ANY, repeatable, settings.timeout(), settings.timeout()))
+        return calls.call(new RetryingCaller.Request<>(
+                        method, request, RetryingCaller.Route.AnyBroker.ANY, repeatable, settings.timeout(), settings.timeout()))
                 .thenApply(Reply::message);
     }
 }

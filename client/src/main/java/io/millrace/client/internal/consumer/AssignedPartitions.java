@@ -18,15 +18,15 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The partitions that a consumer currently reads, each with the {@link PartitionFeed} that prefetches its records.
+ * The partitions that a consumer currently reads, each with the {@link PartitionFetcher} that prefetches its records.
  *
- * <p>A partition's position is stored both in its feed and in {@link HandledOffsets}. Code that changes one or reads
- * both holds the monitor of the {@code HandledOffsets}. Otherwise a commit could name a position that the application
+ * <p>A partition's position is stored both in its feed and in {@link HandledOffsetTracker}. Code that changes one or reads
+ * both holds the monitor of the {@code HandledOffsetTracker}. Otherwise a commit could name a position that the application
  * has just left with a seek. Only the polling thread may take records; the other methods are thread-safe.
  */
 final class AssignedPartitions {
-    private final Map<TopicPartition, PartitionFeed> feeds = new ConcurrentHashMap<>();
-    private final HandledOffsets handled;
+    private final Map<TopicPartition, PartitionFetcher> feeds = new ConcurrentHashMap<>();
+    private final HandledOffsetTracker handled;
     private final Consumer<TopicPartition> onSeek;
 
     /**
@@ -43,22 +43,22 @@ final class AssignedPartitions {
      *
      * @param onSeek called for each seek, with the monitor of {@code handled} held
      */
-    AssignedPartitions(HandledOffsets handled, Consumer<TopicPartition> onSeek) {
+    AssignedPartitions(HandledOffsetTracker handled, Consumer<TopicPartition> onSeek) {
         this.handled = handled;
         this.onSeek = onSeek;
     }
 
-    void put(PartitionFeed feed) {
+    void put(PartitionFetcher feed) {
         feeds.put(feed.partition(), feed);
     }
 
-    void addIfAbsent(TopicPartition partition, Function<TopicPartition, PartitionFeed> newFeed) {
+    void addIfAbsent(TopicPartition partition, Function<TopicPartition, PartitionFetcher> newFeed) {
         feeds.computeIfAbsent(partition, newFeed);
     }
 
     void remove(TopicPartition partition) {
         synchronized (handled) {
-            PartitionFeed removed = feeds.remove(partition);
+            PartitionFetcher removed = feeds.remove(partition);
             if (removed != null) {
                 removed.close();
             }
@@ -76,13 +76,13 @@ final class AssignedPartitions {
 
     Set<TopicPartition> paused() {
         Set<TopicPartition> paused = new LinkedHashSet<>();
-        feeds.values().stream().filter(PartitionFeed::isPaused).forEach(feed -> paused.add(feed.partition()));
+        feeds.values().stream().filter(PartitionFetcher::isPaused).forEach(feed -> paused.add(feed.partition()));
         return paused;
     }
 
     /** Returns a partition's feed, or throws {@link IllegalStateException} if the partition is not assigned. */
-    PartitionFeed get(TopicPartition partition) {
-        PartitionFeed feed = feeds.get(partition);
+    PartitionFetcher get(TopicPartition partition) {
+        PartitionFetcher feed = feeds.get(partition);
         if (feed == null) {
             throw new IllegalStateException(partition + " is not assigned to this consumer");
         }
@@ -90,13 +90,13 @@ final class AssignedPartitions {
     }
 
     /** Looks up all feeds at once, so that an unassigned partition fails a call before it has any effect. */
-    List<PartitionFeed> getAll(Collection<TopicPartition> partitions) {
+    List<PartitionFetcher> getAll(Collection<TopicPartition> partitions) {
         return partitions.stream().map(this::get).toList();
     }
 
-    void seek(PartitionFeed feed, StartPosition position) {
+    void seek(PartitionFetcher feed, StartPosition position) {
         synchronized (handled) {
-            handled.sought(feed.partition());
+            handled.onSeek(feed.partition());
             onSeek.accept(feed.partition());
             deferred.remove(feed.partition());
             feed.seek(position);
@@ -104,13 +104,13 @@ final class AssignedPartitions {
     }
 
     /** Lets all feeds fetch, and returns them in an order that rotates with each call. */
-    List<PartitionFeed> nextRound() {
-        List<PartitionFeed> round = new ArrayList<>(feeds.values());
-        for (PartitionFeed feed : round) {
-            feed.proceed();
+    List<PartitionFetcher> nextRound() {
+        List<PartitionFetcher> round = new ArrayList<>(feeds.values());
+        for (PartitionFetcher feed : round) {
+            feed.maybeFetch();
             synchronized (handled) {
                 if (isCurrent(feed) && !deferred.containsKey(feed.partition())) {
-                    feed.position().ifPresent(position -> handled.starts(feed.partition(), position));
+                    feed.position().ifPresent(position -> handled.initPosition(feed.partition(), position));
                 }
             }
         }
@@ -123,24 +123,24 @@ final class AssignedPartitions {
     /** Takes up to the given number of prefetched records, in one round over the partitions. */
     List<ConsumerRecord> take(int recordsMax) {
         List<ConsumerRecord> records = new ArrayList<>();
-        for (PartitionFeed feed : nextRound()) {
+        for (PartitionFetcher feed : nextRound()) {
             feed.take(records, recordsMax - records.size());
         }
         return records;
     }
 
     /** Passes a feed's next record to the workers. Returns false if there is none, or if its worker's queue is full. */
-    boolean offerNext(PartitionFeed feed, RecordWorkers workers) {
+    boolean offerNext(PartitionFetcher feed, WorkerPool workers) {
         synchronized (handled) {
             ConsumerRecord first = deferred.remove(feed.partition());
             ConsumerRecord record = first == null ? feed.take() : first;
             if (record == null) {
                 return false;
             }
-            handled.began(record);
+            handled.start(record);
             boolean accepted = workers.offer(record);
             if (!accepted) {
-                handled.notBegun(record);
+                handled.undoStart(record);
                 deferred.put(feed.partition(), record);
             }
             return accepted;
@@ -150,10 +150,10 @@ final class AssignedPartitions {
     /** Rewinds the partitions to redeliver deferred records and those that workers dropped after a failure. */
     void rewindUnprocessed() {
         synchronized (handled) {
-            deferred.values().forEach(handled::began);
+            deferred.values().forEach(handled::start);
             deferred.clear();
-            handled.giveUp().forEach((partition, firstOffset) -> {
-                PartitionFeed feed = feeds.get(partition);
+            handled.discardInProgress().forEach((partition, firstOffset) -> {
+                PartitionFetcher feed = feeds.get(partition);
                 if (feed != null && feed.position().orElse(0) > firstOffset) {
                     feed.seek(new StartPosition.At(firstOffset));
                 }
@@ -163,10 +163,10 @@ final class AssignedPartitions {
 
     /** Marks all records before the current positions as processed. */
     void markDeliveredAsProcessed() {
-        for (PartitionFeed feed : feeds.values()) {
+        for (PartitionFetcher feed : feeds.values()) {
             synchronized (handled) {
                 if (isCurrent(feed)) {
-                    feed.position().ifPresent(position -> handled.reached(feed.partition(), position));
+                    feed.position().ifPresent(position -> handled.advanceTo(feed.partition(), position));
                 }
             }
         }
@@ -174,16 +174,16 @@ final class AssignedPartitions {
 
     /** Throws a partition's error once, so that it is reported even while other partitions always have records. */
     void throwNewFailure() {
-        throwFirst(PartitionFeed::takeNewFailure);
+        throwFirst(PartitionFetcher::takeNewFailure);
     }
 
     /** Throws the error of any partition that has failed permanently. */
     void throwFailure() {
-        throwFirst(PartitionFeed::failure);
+        throwFirst(PartitionFetcher::failure);
     }
 
-    private void throwFirst(Function<PartitionFeed, @Nullable MillraceException> failureOf) {
-        for (PartitionFeed feed : feeds.values()) {
+    private void throwFirst(Function<PartitionFetcher, @Nullable MillraceException> failureOf) {
+        for (PartitionFetcher feed : feeds.values()) {
             MillraceException failure = failureOf.apply(feed);
             if (failure != null) {
                 throw ClientErrors.withCallerStack(failure);
@@ -193,7 +193,7 @@ final class AssignedPartitions {
 
     /** Returns false if another thread has changed the assignment and removed or replaced this feed. */
     @SuppressWarnings("ReferenceEquality")
-    private boolean isCurrent(PartitionFeed feed) {
+    private boolean isCurrent(PartitionFetcher feed) {
         return feeds.get(feed.partition()) == feed;
     }
 }

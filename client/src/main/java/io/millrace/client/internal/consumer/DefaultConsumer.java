@@ -1,6 +1,6 @@
 package io.millrace.client.internal.consumer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.CommitCallback;
 import io.millrace.client.consumer.Consumer;
@@ -12,7 +12,7 @@ import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.consumer.RecordHandler;
 import io.millrace.client.consumer.WorkerSettings;
-import io.millrace.client.internal.network.Calls;
+import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
@@ -39,7 +39,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The implementation of {@link Consumer}. It contains the poll loop, the commit methods and the life cycle.
  * {@link AssignedPartitions} holds the partitions, {@link WorkerDispatcher} runs {@code forEach}, and
- * {@link GroupReading} applies the decisions of the consumer group.
+ * {@link ConsumerCoordinator} applies the decisions of the consumer group.
  *
  * <p>Locks are taken in this order: {@link #pollLock}; this object's monitor, which orders changes of the assignment or
  * subscription; the monitor of {@link #handled}.
@@ -50,14 +50,14 @@ public final class DefaultConsumer implements Consumer {
 
     private final ConsumerSettings settings;
     private final ClientSettings clientSettings;
-    private final Calls calls;
+    private final RetryingCaller calls;
     private final Timers timers;
     private final RandomGenerator random;
     private final java.util.function.Consumer<DefaultConsumer> onClose;
     private final Signal signal = new Signal();
-    private final HandledOffsets handled = new HandledOffsets();
+    private final HandledOffsetTracker handled = new HandledOffsetTracker();
     private final AssignedPartitions assigned;
-    private final @Nullable GroupReading group;
+    private final @Nullable ConsumerCoordinator group;
     private final WorkerDispatcher dispatcher;
 
     /** Held by the thread that polls, dispatches, unsubscribes or closes. */
@@ -79,7 +79,7 @@ public final class DefaultConsumer implements Consumer {
     public DefaultConsumer(
             ConsumerSettings settings,
             ClientSettings clientSettings,
-            Calls calls,
+            RetryingCaller calls,
             Timers timers,
             RandomGenerator random,
             java.util.function.Consumer<DefaultConsumer> onClose) {
@@ -93,9 +93,9 @@ public final class DefaultConsumer implements Consumer {
         GroupSettings groupSettings = settings.group();
         this.group = groupSettings == null
                 ? null
-                : new GroupReading(
+                : new ConsumerCoordinator(
                         new GroupMember(groupSettings, clientSettings, calls, timers, random, signal::raise),
-                        settings.reset(),
+                        settings.autoOffsetReset(),
                         handled,
                         timers,
                         new GroupAssignmentTarget());
@@ -104,7 +104,7 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public List<TopicPartition> partitionsOf(String topic) {
-        int count = Futures.await(calls.metadata().recent(topic)).leaders().size();
+        int count = Futures.await(calls.metadata().fresh(topic)).leaders().size();
         List<TopicPartition> partitions = new ArrayList<>(count);
         for (int number = 0; number < count; number++) {
             partitions.add(new TopicPartition(topic, number));
@@ -127,7 +127,7 @@ public final class DefaultConsumer implements Consumer {
             group.drop(dropped);
         }
         for (TopicPartition partition : requested) {
-            assigned.addIfAbsent(partition, added -> newFeed(added, StartPosition.of(settings.reset()), false));
+            assigned.addIfAbsent(partition, added -> newFeed(added, StartPosition.of(settings.autoOffsetReset()), false));
         }
         signal.raise();
     }
@@ -143,7 +143,7 @@ public final class DefaultConsumer implements Consumer {
     }
 
     private void subscribe(TopicSubscription subscription) {
-        GroupReading coordinator = requireGroup();
+        ConsumerCoordinator coordinator = requireGroup();
         synchronized (this) {
             checkOpen();
             if (!coordinator.isSubscribed() && assigned.size() > 0) {
@@ -166,7 +166,7 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public Optional<String> memberId() {
-        return Optional.ofNullable(group).map(GroupReading::memberId).filter(id -> !id.isEmpty());
+        return Optional.ofNullable(group).map(ConsumerCoordinator::memberId).filter(id -> !id.isEmpty());
     }
 
     @Override
@@ -204,18 +204,18 @@ public final class DefaultConsumer implements Consumer {
 
     private void onSeek(TopicPartition partition) {
         if (group != null) {
-            group.sought(partition);
+            group.onSeek(partition);
         }
     }
 
     @Override
     public void pause(Collection<TopicPartition> partitions) {
-        assigned.getAll(partitions).forEach(PartitionFeed::pause);
+        assigned.getAll(partitions).forEach(PartitionFetcher::pause);
     }
 
     @Override
     public void resume(Collection<TopicPartition> partitions) {
-        assigned.getAll(partitions).forEach(PartitionFeed::resume);
+        assigned.getAll(partitions).forEach(PartitionFetcher::resume);
     }
 
     @Override
@@ -235,7 +235,7 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public OptionalLong lag(TopicPartition partition) {
-        PartitionFeed feed = assigned.get(partition);
+        PartitionFetcher feed = assigned.get(partition);
         OptionalLong position = feed.position();
         OffsetRange range = feed.available();
         return range == null || position.isEmpty()
@@ -253,8 +253,8 @@ public final class DefaultConsumer implements Consumer {
                 long seen = signal.count(); // Read first, because close() sets its flag and then raises the signal.
                 checkOpen();
                 if (group != null) {
-                    group.polled(); // A poll that waits for hours still counts as polling.
-                    group.takeUp();
+                    group.onPoll(); // A poll that waits for hours still counts as polling.
+                    group.applyAssignmentChanges();
                 }
                 assigned.throwNewFailure();
                 // While suspended, the coordinator may have expired this member and reassigned its partitions.
@@ -311,11 +311,11 @@ public final class DefaultConsumer implements Consumer {
     private void throwFailure() {
         Long sinceNanos = firstPollNanos;
         if (sinceNanos != null) {
-            calls.checkThatThereIsACluster(sinceNanos);
+            calls.checkFirstContact(sinceNanos);
         }
         MillraceException groupFailure = group == null ? null : group.failure();
         if (group != null && groupFailure != null) {
-            group.failureTold();
+            group.markFailureReported();
             throw ClientErrors.withCallerStack(groupFailure);
         }
         assigned.throwFailure();
@@ -340,11 +340,11 @@ public final class DefaultConsumer implements Consumer {
         boolean calledByHandler = dispatcher.isWorkerThread();
         CompletableFuture<Boolean> committed;
         synchronized (handled) {
-            if (calledByHandler && !handled.isAwaited(record)) {
+            if (calledByHandler && !handled.isInProgress(record)) {
                 return; // The partition was repositioned or removed after this record was dispatched.
             }
             committed =
-                    requireGroup().commit(Map.of(record.partition(), new OffsetAndMetadata(handled.through(record))));
+                    requireGroup().commit(Map.of(record.topicPartition(), new OffsetAndMetadata(handled.committableOffset(record))));
         }
         Futures.await(committed);
     }
@@ -363,7 +363,7 @@ public final class DefaultConsumer implements Consumer {
         var unused = requireGroup()
                 .commit(copy)
                 .whenCompleteAsync(
-                        (done, thrown) -> callback.completed(copy, thrown == null ? null : Futures.failure(thrown)),
+                        (done, thrown) -> callback.onComplete(copy, thrown == null ? null : Futures.unwrap(thrown)),
                         calls.executor());
     }
 
@@ -376,7 +376,7 @@ public final class DefaultConsumer implements Consumer {
         if (!dispatcher.isRunning()) {
             assigned.markDeliveredAsProcessed();
         }
-        return HandledOffsets.withoutMetadata(handled.handled());
+        return HandledOffsetTracker.withoutMetadata(handled.handled());
     }
 
     @Override
@@ -414,16 +414,16 @@ public final class DefaultConsumer implements Consumer {
             return;
         }
         PolledRecords last = lastPolled;
-        if (last != null && group.commitsByItself()) {
+        if (last != null && group.isAutoCommitEnabled()) {
             synchronized (handled) {
                 markLastPollProcessed();
-                last.firstUnhandled().forEach(handled::leftAt);
+                last.firstUnhandled().forEach(handled::rewindTo);
             }
         }
         group.leave(assignment());
     }
 
-    private GroupReading requireGroup() {
+    private ConsumerCoordinator requireGroup() {
         if (group == null) {
             throw new IllegalStateException("This consumer has no group. Set one with ConsumerSettings.withGroup()");
         }
@@ -432,28 +432,28 @@ public final class DefaultConsumer implements Consumer {
 
     private void checkOpen() {
         if (closed) {
-            throw new MillraceException(FailureReason.CLOSED, "The consumer is closed", Map.of());
+            throw new MillraceException(ErrorCode.CLOSED, "The consumer is closed", Map.of());
         }
     }
 
-    private PartitionFeed newFeed(TopicPartition partition, StartPosition start, boolean assignedByGroup) {
-        return new PartitionFeed(
+    private PartitionFetcher newFeed(TopicPartition partition, StartPosition start, boolean assignedByGroup) {
+        return new PartitionFetcher(
                 start,
                 settings,
                 new DefaultPartitionReader(partition, clientSettings, calls),
                 clientSettings.retryPolicy(),
                 timers,
                 random,
-                new PartitionFeed.Owner() {
+                new PartitionFetcher.Owner() {
                     @Override
-                    public void changed() {
+                    public void onChange() {
                         signal.raise();
                     }
 
                     @Override
-                    public void wentBackFrom(long offset) {
+                    public void onLogTruncated(long offset) {
                         if (group != null) {
-                            group.wentBackFrom(partition, offset);
+                            group.onLogTruncated(partition, offset);
                         }
                     }
 
@@ -470,14 +470,14 @@ public final class DefaultConsumer implements Consumer {
     }
 
     /** Starts and stops partitions as the group assigns and revokes them. */
-    private final class GroupAssignmentTarget implements GroupReading.Partitions {
+    private final class GroupAssignmentTarget implements ConsumerCoordinator.Partitions {
         @Override
-        public void begin(TopicPartition partition, StartPosition start) {
+        public void startFetching(TopicPartition partition, StartPosition start) {
             assigned.put(newFeed(partition, start, true));
         }
 
         @Override
-        public void end(TopicPartition partition) {
+        public void stopFetching(TopicPartition partition) {
             assigned.remove(partition);
         }
     }

@@ -4,10 +4,10 @@ import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.PartitionReader;
-import io.millrace.client.internal.network.Calls;
-import io.millrace.client.internal.network.Calls.Reply;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientSettings;
-import io.millrace.client.internal.network.Connections;
+import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.StoredRecord;
@@ -27,9 +27,9 @@ import java.util.concurrent.CompletableFuture;
 public final class DefaultPartitionReader implements PartitionReader {
     private final TopicPartition partition;
     private final ClientSettings settings;
-    private final Calls calls;
+    private final RetryingCaller calls;
 
-    public DefaultPartitionReader(TopicPartition partition, ClientSettings settings, Calls calls) {
+    public DefaultPartitionReader(TopicPartition partition, ClientSettings settings, RetryingCaller calls) {
         this.partition = partition;
         this.settings = settings;
         this.calls = calls;
@@ -47,7 +47,7 @@ public final class DefaultPartitionReader implements PartitionReader {
     }
 
     @Override
-    public CompletableFuture<OptionalLong> offsetAt(long timestampMillis) {
+    public CompletableFuture<OptionalLong> offsetForTimestamp(long timestampMillis) {
         return listOffsets(OptionalLong.of(timestampMillis))
                 .thenApply(response -> response.hasOffsetAtTimestamp()
                         ? OptionalLong.of(response.getOffsetAtTimestamp())
@@ -83,24 +83,24 @@ public final class DefaultPartitionReader implements PartitionReader {
                 .setMinBytes(options.bytesMin())
                 .setMaxWaitMillis((int) options.waitMax().toMillis())
                 .setFormat(FetchRequest.Format.RECORD_BATCHES)
-                .setReadFrom(options.anyReplica() ? ReadFrom.ANY_REPLICA : ReadFrom.LEADER)
+                .setReadFrom(options.followerRead() ? ReadFrom.ANY_REPLICA : ReadFrom.LEADER)
                 .setLinearizable(options.linearizable())
                 .build();
-        Calls.Route route =
-                options.anyReplica() ? new Calls.Route.Replica(partition.topic(), partition.partition()) : leader();
-        return call(Connections::fetch, request, route, options.waitMax());
+        RetryingCaller.Route route =
+                options.followerRead() ? new RetryingCaller.Route.Replica(partition.topic(), partition.partition()) : leader();
+        return call(ConnectionPool::fetch, request, route, options.waitMax());
     }
 
-    private Calls.Route leader() {
-        return new Calls.Route.Leader(partition.topic(), partition.partition());
+    private RetryingCaller.Route leader() {
+        return new RetryingCaller.Route.Leader(partition.topic(), partition.partition());
     }
 
     private <Q, S> CompletableFuture<S> call(
-            Calls.Exchange<Q, S> exchange, Q request, Calls.Route route, Duration serverWait) {
+            RetryingCaller.Exchange<Q, S> exchange, Q request, RetryingCaller.Route route, Duration serverWait) {
         // Load the metadata first, so that even the first request goes to the right broker.
         return calls.metadata()
                 .topic(partition.topic())
-                .thenCompose(topic -> calls.call(new Calls.Request<>(
+                .thenCompose(topic -> calls.call(new RetryingCaller.Request<>(
                         exchange,
                         request,
                         route,

@@ -1,7 +1,7 @@
 package io.millrace.client.internal.consumer;
 
 import com.google.protobuf.ByteString;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.protocol.TopicPartition;
@@ -95,13 +95,13 @@ final class FetchedBatches {
         } catch (CorruptRecordBatchException e) {
             throw corrupt(e);
         } catch (CompressionUnavailableException e) {
-            throw Futures.failure(e);
+            throw Futures.unwrap(e);
         }
     }
 
     private MillraceException corrupt(CorruptRecordBatchException e) {
         return new MillraceException(
-                FailureReason.CORRUPT_BATCH,
+                ErrorCode.CORRUPT_BATCH,
                 "corrupt batch in " + partition + " at offset " + nextOffset + ": " + e.getMessage(),
                 Map.of("topic", partition.topic(), "partition", Integer.toString(partition.partition())),
                 false,

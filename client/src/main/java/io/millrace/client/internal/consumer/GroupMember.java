@@ -1,12 +1,12 @@
 package io.millrace.client.internal.consumer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.RebalanceListener;
-import io.millrace.client.internal.consumer.GroupMembership.Owned;
-import io.millrace.client.internal.network.Calls;
+import io.millrace.client.internal.consumer.GroupMembership.TopicIdPartition;
+import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.util.Timers;
@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * {@code groups.proto}.
  *
  * <p>Responses arrive on the client's threads and only change the state here. The polling thread picks up the changes
- * through {@link GroupReading}, so no application code runs on another thread. All mutable state is guarded by this
+ * through {@link ConsumerCoordinator}, so no application code runs on another thread. All mutable state is guarded by this
  * object's monitor. A response is ignored if the membership that sent its request has ended.
  */
 final class GroupMember {
@@ -43,7 +43,7 @@ final class GroupMember {
      *
      * @param committed the group's committed offset, or empty if there is none
      */
-    record ReadyPartition(Owned owned, OptionalLong committed) {}
+    record ReadyPartition(TopicIdPartition owned, OptionalLong committed) {}
 
     private final GroupSettings settings;
     private final ClientSettings clientSettings;
@@ -73,7 +73,7 @@ final class GroupMember {
     private @Nullable MillraceException failure;
 
     /** The committed offsets of partitions that are assigned but not started. */
-    private final Map<Owned, OptionalLong> startOffsets = new HashMap<>();
+    private final Map<TopicIdPartition, OptionalLong> startOffsets = new HashMap<>();
 
     /** The member epoch for which start offsets are being fetched, or 0. */
     private long offsetFetchEpoch;
@@ -84,7 +84,7 @@ final class GroupMember {
     GroupMember(
             GroupSettings settings,
             ClientSettings clientSettings,
-            Calls calls,
+            RetryingCaller calls,
             Timers timers,
             RandomGenerator random,
             Runnable onChange) {
@@ -186,7 +186,7 @@ final class GroupMember {
      * predecessor of this process, whose session will expire.
      */
     synchronized void onFailureReported() {
-        if (failure != null && failure.reason() == FailureReason.INSTANCE_ID_IN_USE) {
+        if (failure != null && failure.errorCode() == ErrorCode.INSTANCE_ID_IN_USE) {
             failure = null;
         }
     }
@@ -212,12 +212,12 @@ final class GroupMember {
     }
 
     /** Returns the partitions that the application has started and still considers its own. */
-    synchronized Set<Owned> activePartitions() {
+    synchronized Set<TopicIdPartition> activePartitions() {
         return membership == null ? Set.of() : membership.held();
     }
 
-    synchronized Set<Owned> partitionsToRevoke() {
-        return membership == null ? Set.of() : membership.toLetGo();
+    synchronized Set<TopicIdPartition> partitionsToRevoke() {
+        return membership == null ? Set.of() : membership.toRevoke();
     }
 
     /** Returns the newly assigned partitions whose committed offsets are known. */
@@ -227,7 +227,7 @@ final class GroupMember {
             return List.of(); // Report losses first, because the same partition may have been assigned again.
         }
         List<ReadyPartition> ready = new ArrayList<>();
-        for (Owned owned : member.toBegin()) {
+        for (TopicIdPartition owned : member.toActivate()) {
             OptionalLong offset = startOffsets.get(owned);
             if (offset != null) {
                 ready.add(new ReadyPartition(owned, offset));
@@ -237,21 +237,21 @@ final class GroupMember {
     }
 
     /** Starts a partition. Returns false if it was unassigned or lost in the meantime. */
-    synchronized boolean start(Owned owned) {
+    synchronized boolean start(TopicIdPartition owned) {
         if (!lost.isEmpty()) {
             return false;
         }
         startOffsets.remove(owned);
-        return membership != null && membership.begin(owned);
+        return membership != null && membership.activate(owned);
     }
 
     /**
      * Releases revoked partitions once their last commits have completed or timed out. The thread that completes the
      * commits does this, so the polling thread neither blocks nor has to poll again.
      */
-    void releaseAfter(CompletableFuture<?> commits, Set<Owned> partitions) {
+    void releaseAfter(CompletableFuture<?> commits, Set<TopicIdPartition> partitions) {
         GroupMembership member;
-        Set<Owned> revoked;
+        Set<TopicIdPartition> revoked;
         synchronized (this) {
             partitions.forEach(owned -> lost.remove(owned.partition())); // The listener has already been notified.
             member = membership;
@@ -260,18 +260,18 @@ final class GroupMember {
             }
             revoked = member.revoke(partitions);
         }
-        Futures.then(
+        Futures.onComplete(
                 commits.copy().orTimeout(commitTimeout().toMillis(), TimeUnit.MILLISECONDS),
                 done -> release(member, revoked),
                 error -> release(member, revoked));
     }
 
-    private void release(GroupMembership member, Set<Owned> partitions) {
+    private void release(GroupMembership member, Set<TopicIdPartition> partitions) {
         synchronized (this) {
             if (member != membership) {
                 return;
             }
-            member.letGo(partitions);
+            member.release(partitions);
         }
         fetchStartOffsets(); // A recreated topic's partition can start only after its predecessor is released.
         heartbeat();
@@ -311,7 +311,7 @@ final class GroupMember {
                 pendingJoins = CompletableFuture.allOf(pendingJoins, finished);
             }
         }
-        Futures.then(
+        Futures.onComplete(
                 requests.heartbeat(request, longPoll, grace).whenComplete((response, thrown) -> finished.complete(true)),
                 response -> onHeartbeatResponse(
                         sequence, member, request.hasSubscription() ? subscription : null, response, sentNanos),
@@ -340,13 +340,13 @@ final class GroupMember {
             }
             boolean wasExpired = session.mayHaveExpired(timers.nanoTime());
             session.onResponse(response, sentNanos);
-            if (member.answered(response.getMemberEpoch(), GroupRequests.assignmentOf(response))) {
-                startOffsets.keySet().retainAll(member.toBegin());
+            if (member.onAssignment(response.getMemberEpoch(), GroupRequests.assignmentOf(response))) {
+                startOffsets.keySet().retainAll(member.toActivate());
             }
             if (wasExpired) { // Rule 3: other members may already own the partitions that are no longer assigned.
-                Set<Owned> unassigned = member.toLetGo();
+                Set<TopicIdPartition> unassigned = member.toRevoke();
                 unassigned.forEach(owned -> lost.add(owned.partition()));
-                member.letGo(unassigned);
+                member.release(unassigned);
             }
             isLatest = sequence == heartbeatSequence;
         }
@@ -369,11 +369,11 @@ final class GroupMember {
             if (sequence != heartbeatSequence) {
                 return; // Rule 2: ignore the error of a superseded heartbeat.
             }
-            if (error.reason() == FailureReason.UNKNOWN_MEMBER || error.reason() == FailureReason.FENCED_MEMBER_EPOCH) {
+            if (error.errorCode() == ErrorCode.UNKNOWN_MEMBER || error.errorCode() == ErrorCode.FENCED_MEMBER_EPOCH) {
                 loseMembership();
                 join();
             } else if (!subscriptions.handleRejection(subscription, error)
-                    && (!error.isRetriable() || error.reason() == FailureReason.CLOSED)) {
+                    && (!error.isRetriable() || error.errorCode() == ErrorCode.CLOSED)) {
                 loseMembership();
                 failure = error;
             }
@@ -392,13 +392,13 @@ final class GroupMember {
     private void fetchStartOffsets() {
         GroupMembership member;
         long epoch;
-        Set<Owned> missing;
+        Set<TopicIdPartition> missing;
         synchronized (this) {
             member = membership;
             if (member == null || offsetFetchEpoch == member.epoch()) {
                 return;
             }
-            missing = new HashSet<>(member.toBegin());
+            missing = new HashSet<>(member.toActivate());
             missing.removeAll(startOffsets.keySet());
             if (missing.isEmpty()) {
                 return;
@@ -406,7 +406,7 @@ final class GroupMember {
             epoch = member.epoch();
             offsetFetchEpoch = epoch;
         }
-        Futures.then(
+        Futures.onComplete(
                 requests.fetchStartOffsets(member.memberId(), epoch, missing),
                 offsets -> onStartOffsets(member, epoch, offsets),
                 error -> retryStartOffsets(member));
@@ -416,12 +416,12 @@ final class GroupMember {
      * The offsets are valid only in the epoch of their request. Since then, a partition may have gone to another
      * member, which committed further, and come back.
      */
-    private void onStartOffsets(GroupMembership member, long epoch, Map<Owned, OptionalLong> offsets) {
+    private void onStartOffsets(GroupMembership member, long epoch, Map<TopicIdPartition, OptionalLong> offsets) {
         synchronized (this) {
             if (member != membership || epoch != member.epoch()) {
                 return; // The new epoch sends its own request if it needs one.
             }
-            offsets.keySet().retainAll(member.toBegin());
+            offsets.keySet().retainAll(member.toActivate());
             startOffsets.putAll(offsets);
             offsetFetchEpoch = 0;
         }
@@ -465,14 +465,14 @@ final class GroupMember {
             if (subscriptions.current() != null
                     && (member == null || !member.memberId().equals(memberId) || !lost.isEmpty())) {
                 return CompletableFuture.failedFuture(new MillraceException(
-                        FailureReason.UNKNOWN_MEMBER,
-                        "The commit failed: this consumer has lost its membership in group " + settings.group()
+                        ErrorCode.UNKNOWN_MEMBER,
+                        "The commit failed: this consumer has lost its membership in group " + settings.groupId()
                                 + ", and other members may own its partitions. Call poll() to rejoin",
-                        Map.of("group", settings.group())));
+                        Map.of("group", settings.groupId())));
             }
             committer = member == null
                     ? GroupRequests.Committer.NON_MEMBER
-                    : new GroupRequests.Committer(member.memberId(), member.epoch(), member.acting());
+                    : new GroupRequests.Committer(member.memberId(), member.epoch(), member.active());
         }
         return requests.commit(committer, offsets, allowRewind, retry);
     }

@@ -15,17 +15,17 @@ final class GroupMembership {
     /**
      * A partition, qualified by its topic id to distinguish it from a partition of a deleted topic of the same name.
      */
-    record Owned(long topicId, TopicPartition partition) {}
+    record TopicIdPartition(long topicId, TopicPartition partition) {}
 
     private final String memberId;
     private long epoch;
-    private Set<Owned> assignment = Set.of();
+    private Set<TopicIdPartition> assignment = Set.of();
     /** The partitions that were activated and not yet released. */
-    private final Set<Owned> acting = new LinkedHashSet<>();
+    private final Set<TopicIdPartition> active = new LinkedHashSet<>();
     /** The active partitions that are being revoked. */
-    private final Set<Owned> leaving = new HashSet<>();
+    private final Set<TopicIdPartition> revoking = new HashSet<>();
     /** The revoking partitions that the application has finished with. Only their final commits are outstanding. */
-    private final Set<Owned> revoked = new HashSet<>();
+    private final Set<TopicIdPartition> revoked = new HashSet<>();
 
     /** @param memberId a unique id that is used for this membership only */
     GroupMembership(String memberId) {
@@ -46,7 +46,7 @@ final class GroupMembership {
      *
      * @return whether the response has a newer epoch, and therefore a new assignment
      */
-    boolean answered(long newEpoch, Set<Owned> newAssignment) {
+    boolean onAssignment(long newEpoch, Set<TopicIdPartition> newAssignment) {
         if (newEpoch <= epoch) {
             return false; // duplicate or stale response
         }
@@ -59,8 +59,8 @@ final class GroupMembership {
      * Returns the assigned partitions that can be activated. A partition must wait while one with the same topic name
      * and number is still active.
      */
-    Set<Owned> toBegin() {
-        Set<TopicPartition> names = acting.stream().map(Owned::partition).collect(Collectors.toSet());
+    Set<TopicIdPartition> toActivate() {
+        Set<TopicPartition> names = active.stream().map(TopicIdPartition::partition).collect(Collectors.toSet());
         return assignment.stream()
                 .filter(owned -> !names.contains(owned.partition()))
                 .collect(Collectors.toSet());
@@ -70,51 +70,51 @@ final class GroupMembership {
      * Returns the partitions that the application must give up. A partition that is reassigned to this member in the
      * meantime is still revoked, and then activated again.
      */
-    Set<Owned> toLetGo() {
-        acting.stream().filter(owned -> !assignment.contains(owned)).forEach(leaving::add);
-        return notRevoked(leaving);
+    Set<TopicIdPartition> toRevoke() {
+        active.stream().filter(owned -> !assignment.contains(owned)).forEach(revoking::add);
+        return notRevoked(revoking);
     }
 
     /**
      * Records that the application has finished with the given partitions. Returns those that still need a
      * {@link #release}.
      */
-    Set<Owned> revoke(Set<Owned> partitions) {
-        Set<Owned> left = partitions.stream().filter(leaving::contains).collect(Collectors.toSet());
-        revoked.addAll(left);
-        return left;
+    Set<TopicIdPartition> revoke(Set<TopicIdPartition> partitions) {
+        Set<TopicIdPartition> stillRevoking = partitions.stream().filter(revoking::contains).collect(Collectors.toSet());
+        revoked.addAll(stillRevoking);
+        return stillRevoking;
     }
 
     /** Returns the partitions that the application considers its own. */
-    Set<Owned> held() {
-        return notRevoked(acting);
+    Set<TopicIdPartition> held() {
+        return notRevoked(active);
     }
 
-    private Set<Owned> notRevoked(Set<Owned> partitions) {
+    private Set<TopicIdPartition> notRevoked(Set<TopicIdPartition> partitions) {
         return partitions.stream().filter(owned -> !revoked.contains(owned)).collect(Collectors.toSet());
     }
 
     /** Returns the active partitions. */
-    Set<Owned> acting() {
-        return Set.copyOf(acting);
+    Set<TopicIdPartition> active() {
+        return Set.copyOf(active);
     }
 
     /** Activates the partition if it is still due to be activated, and returns whether it did. */
-    boolean begin(Owned owned) {
-        return toBegin().contains(owned) && acting.add(owned);
+    boolean activate(TopicIdPartition owned) {
+        return toActivate().contains(owned) && active.add(owned);
     }
 
     /** Releases the given partitions, so that they are no longer active. */
-    void letGo(Set<Owned> partitions) {
-        acting.removeAll(partitions);
-        leaving.removeAll(partitions);
+    void release(Set<TopicIdPartition> partitions) {
+        active.removeAll(partitions);
+        revoking.removeAll(partitions);
         revoked.removeAll(partitions);
     }
 
     /** Returns all partitions that are active or may become active. This set never grows within an epoch (rule 1). */
-    Set<Owned> owned() {
-        Set<Owned> all = new LinkedHashSet<>(assignment);
-        all.addAll(acting);
+    Set<TopicIdPartition> owned() {
+        Set<TopicIdPartition> all = new LinkedHashSet<>(assignment);
+        all.addAll(active);
         return all;
     }
 }

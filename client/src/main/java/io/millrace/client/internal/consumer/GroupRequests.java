@@ -4,12 +4,12 @@ import io.grpc.MethodDescriptor;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
-import io.millrace.client.internal.consumer.GroupMembership.Owned;
-import io.millrace.client.internal.network.Calls;
-import io.millrace.client.internal.network.Calls.Reply;
+import io.millrace.client.internal.consumer.GroupMembership.TopicIdPartition;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
-import io.millrace.client.internal.network.StatusTranslation;
+import io.millrace.client.internal.network.StatusTranslator;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
@@ -56,19 +56,19 @@ final class GroupRequests {
      *
      * @param partitions the member's partitions, which supply the topic ids
      */
-    record Committer(String memberId, long epoch, Set<Owned> partitions) {
+    record Committer(String memberId, long epoch, Set<TopicIdPartition> partitions) {
         /** A consumer that assigns its partitions manually. */
         static final Committer NON_MEMBER = new Committer("", 0, Set.of());
     }
 
     private final GroupSettings settings;
     private final ClientSettings clientSettings;
-    private final Calls calls;
+    private final RetryingCaller calls;
     private final Timers timers;
     private final RandomGenerator random;
 
     GroupRequests(
-            GroupSettings settings, ClientSettings clientSettings, Calls calls, Timers timers, RandomGenerator random) {
+            GroupSettings settings, ClientSettings clientSettings, RetryingCaller calls, Timers timers, RandomGenerator random) {
         this.settings = settings;
         this.clientSettings = clientSettings;
         this.calls = calls;
@@ -84,7 +84,7 @@ final class GroupRequests {
      */
     HeartbeatRequest newHeartbeat(GroupMembership member, @Nullable TopicSubscription subscription, Duration longPoll) {
         HeartbeatRequest.Builder request = HeartbeatRequest.newBuilder()
-                .setGroup(settings.group())
+                .setGroup(settings.groupId())
                 .setMemberId(member.memberId())
                 .setMemberEpoch(member.epoch())
                 .addAllOwned(byTopic(member.owned()))
@@ -110,43 +110,43 @@ final class GroupRequests {
      */
     CompletableFuture<HeartbeatResponse> heartbeat(HeartbeatRequest request, Duration longPoll, Duration grace) {
         AtomicBoolean isRetry = new AtomicBoolean();
-        return calls.call(new Calls.Request<HeartbeatRequest, HeartbeatResponse>(
+        return calls.call(new RetryingCaller.Request<HeartbeatRequest, HeartbeatResponse>(
                         (connections, address, message, timeout) -> connections.call(
                                 address,
                                 GroupServiceGrpc.getHeartbeatMethod(),
                                 isRetry.getAndSet(true) ? message.toBuilder().setMaxWaitMillis(0).build() : message,
                                 timeout),
                         request,
-                        Calls.Route.AnyBroker.ANY,
+                        RetryingCaller.Route.AnyBroker.ANY,
                         true,
                         longPoll.plus(grace),
                         longPoll.plus(clientSettings.timeout())))
                 .thenApply(Reply::message);
     }
 
-    static Set<Owned> assignmentOf(HeartbeatResponse response) {
-        Set<Owned> assignment = new HashSet<>();
+    static Set<TopicIdPartition> assignmentOf(HeartbeatResponse response) {
+        Set<TopicIdPartition> assignment = new HashSet<>();
         for (TopicPartitions topic : response.getAssignmentList()) {
             for (int partition : topic.getPartitionsList()) {
-                assignment.add(new Owned(topic.getTopicId(), new TopicPartition(topic.getTopic(), partition)));
+                assignment.add(new TopicIdPartition(topic.getTopicId(), new TopicPartition(topic.getTopic(), partition)));
             }
         }
         return assignment;
     }
 
     /** Fetches the committed offsets of newly assigned partitions. A partition without a commit maps to empty. */
-    CompletableFuture<Map<Owned, OptionalLong>> fetchStartOffsets(String memberId, long epoch, Set<Owned> partitions) {
+    CompletableFuture<Map<TopicIdPartition, OptionalLong>> fetchStartOffsets(String memberId, long epoch, Set<TopicIdPartition> partitions) {
         FetchOffsetsRequest request = FetchOffsetsRequest.newBuilder()
-                .setGroup(settings.group())
+                .setGroup(settings.groupId())
                 .setMemberId(memberId)
                 .setMemberEpoch(epoch)
                 .addAllPartitions(byTopic(partitions))
                 .build();
         return call(GroupServiceGrpc.getFetchOffsetsMethod(), request).thenApply(response -> {
-            Map<Owned, OptionalLong> offsets = new HashMap<>();
+            Map<TopicIdPartition, OptionalLong> offsets = new HashMap<>();
             partitions.forEach(owned -> offsets.put(owned, OptionalLong.empty()));
             for (CommittedOffset offset : response.getOffsetsList()) {
-                offsets.replace(new Owned(offset.getTopicId(), partitionOf(offset)), OptionalLong.of(offset.getOffset()));
+                offsets.replace(new TopicIdPartition(offset.getTopicId(), partitionOf(offset)), OptionalLong.of(offset.getOffset()));
             }
             return offsets;
         });
@@ -158,8 +158,8 @@ final class GroupRequests {
             return CompletableFuture.completedFuture(Map.of());
         }
         FetchOffsetsRequest request = FetchOffsetsRequest.newBuilder()
-                .setGroup(settings.group())
-                .addAllPartitions(byTopic(partitions.stream().map(partition -> new Owned(0, partition)).toList()))
+                .setGroup(settings.groupId())
+                .addAllPartitions(byTopic(partitions.stream().map(partition -> new TopicIdPartition(0, partition)).toList()))
                 .build();
         return call(GroupServiceGrpc.getFetchOffsetsMethod(), request).thenApply(response -> {
             Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
@@ -190,7 +190,7 @@ final class GroupRequests {
                 .setMetadata(offset.metadata())
                 .build()));
         CommitOffsetsRequest.Builder template =
-                CommitOffsetsRequest.newBuilder().setGroup(settings.group()).setAllowRewind(allowRewind);
+                CommitOffsetsRequest.newBuilder().setGroup(settings.groupId()).setAllowRewind(allowRewind);
         if (!committer.memberId().isEmpty()) {
             template.setMemberId(committer.memberId()).setMemberEpoch(committer.epoch());
         }
@@ -225,7 +225,7 @@ final class GroupRequests {
         return call(GroupServiceGrpc.getCommitOffsetsMethod(), request).thenCompose(response -> {
             List<MillraceException> errors = response.getResultsList().stream()
                     .filter(CommitResult::hasError)
-                    .map(result -> StatusTranslation.translate(result.getError()))
+                    .map(result -> StatusTranslator.translate(result.getError()))
                     .toList();
             if (errors.isEmpty()) {
                 return CompletableFuture.completedFuture(true);
@@ -237,7 +237,7 @@ final class GroupRequests {
             CompletableFuture<Boolean> retried = new CompletableFuture<>();
             timers.schedule(
                     clientSettings.retryPolicy().backoff(attempt, random),
-                    () -> Futures.then(
+                    () -> Futures.onComplete(
                             sendCommit(request, deadlineNanos, attempt + 1),
                             retried::complete,
                             retried::completeExceptionally));
@@ -252,7 +252,7 @@ final class GroupRequests {
      */
     CompletableFuture<Boolean> leave(String memberId, boolean retainAssignment) {
         LeaveGroupRequest request = LeaveGroupRequest.newBuilder()
-                .setGroup(settings.group())
+                .setGroup(settings.groupId())
                 .setMemberId(memberId)
                 .setRetainAssignment(retainAssignment)
                 .build();
@@ -268,10 +268,10 @@ final class GroupRequests {
         return new TopicPartition(offset.getTopic(), offset.getPartition());
     }
 
-    private static List<TopicPartitions> byTopic(Collection<Owned> partitions) {
-        Map<Owned, TopicPartitions.Builder> topics = new TreeMap<>(Comparator.<Owned>comparingLong(Owned::topicId)
+    private static List<TopicPartitions> byTopic(Collection<TopicIdPartition> partitions) {
+        Map<TopicIdPartition, TopicPartitions.Builder> topics = new TreeMap<>(Comparator.<TopicIdPartition>comparingLong(TopicIdPartition::topicId)
                 .thenComparing(owned -> owned.partition().topic()));
-        for (Owned owned : partitions) {
+        for (TopicIdPartition owned : partitions) {
             topics.computeIfAbsent(owned, first -> TopicPartitions.newBuilder()
                             .setTopic(first.partition().topic())
                             .setTopicId(first.topicId()))

@@ -22,11 +22,11 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
     private final Thread poller = Thread.currentThread();
 
     /** The iterators that were created and have not reached the end. */
-    private final Queue<Loop> unfinished = new ConcurrentLinkedQueue<>();
+    private final Queue<TrackingIterator> unfinished = new ConcurrentLinkedQueue<>();
 
-    private volatile boolean looped;
+    private volatile boolean iterated;
     /** Whether the list was accessed in a way that does not reveal the application's progress. */
-    private volatile boolean unknown;
+    private volatile boolean progressUnknown;
 
     PolledRecords(List<ConsumerRecord> records) {
         this.records = records;
@@ -37,12 +37,12 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
      * now.
      */
     Map<TopicPartition, Long> firstUnhandled() {
-        int handled = !unknown && (looped || Thread.currentThread().equals(poller)) ? size() : 0;
-        for (Loop loop : unfinished) {
-            handled = Math.min(handled, loop.passed);
+        int handled = !progressUnknown && (iterated || Thread.currentThread().equals(poller)) ? size() : 0;
+        for (TrackingIterator iterator : unfinished) {
+            handled = Math.min(handled, iterator.handledCount);
         }
         Map<TopicPartition, Long> first = new HashMap<>();
-        records.subList(handled, size()).forEach(record -> first.putIfAbsent(record.partition(), record.offset()));
+        records.subList(handled, size()).forEach(record -> first.putIfAbsent(record.topicPartition(), record.offset()));
         return first;
     }
 
@@ -53,7 +53,7 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
 
     @Override
     public ConsumerRecord get(int index) {
-        unknown = true;
+        progressUnknown = true;
         return records.get(index);
     }
 
@@ -71,31 +71,31 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
 
     @Override
     public Iterator<ConsumerRecord> iterator() {
-        Loop loop = new Loop();
-        unfinished.add(loop);
-        looped = true;
-        return loop;
+        TrackingIterator iterator = new TrackingIterator();
+        unfinished.add(iterator);
+        iterated = true;
+        return iterator;
     }
 
     /** A parallel stream takes records before it handles them, so progress becomes unknown. */
     @Override
     public Stream<ConsumerRecord> parallelStream() {
-        unknown = true;
+        progressUnknown = true;
         return records.parallelStream();
     }
 
-    private final class Loop implements Iterator<ConsumerRecord> {
-        private int given;
+    private final class TrackingIterator implements Iterator<ConsumerRecord> {
+        private int returned;
         /**
          * The number of handled records. A record counts once {@code hasNext} is called after it. Other threads may see
          * a stale, lower value.
          */
-        int passed;
+        int handledCount;
 
         @Override
         public boolean hasNext() {
-            passed = given;
-            if (given < size()) {
+            handledCount = returned;
+            if (returned < size()) {
                 return true;
             }
             unfinished.remove(this);
@@ -104,10 +104,10 @@ final class PolledRecords extends AbstractList<ConsumerRecord> {
 
         @Override
         public ConsumerRecord next() {
-            if (given == size()) {
+            if (returned == size()) {
                 throw new NoSuchElementException();
             }
-            return records.get(given++);
+            return records.get(returned++);
         }
     }
 }

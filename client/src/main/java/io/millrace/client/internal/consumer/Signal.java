@@ -1,6 +1,6 @@
 package io.millrace.client.internal.consumer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -44,15 +44,15 @@ final class Signal {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new MillraceException(FailureReason.INTERRUPTED, "interrupted while waiting for records", Map.of());
+            throw new MillraceException(ErrorCode.INTERRUPTED, "interrupted while waiting for records", Map.of());
         }
         return count != seen;
     }
 
     /** Returns whether a wakeup is pending, and clears it. */
     synchronized boolean takeWakeup() {
-        boolean was = woken;
+        boolean wasWoken = woken;
         woken = false;
-        return was;
+        return wasWoken;
     }
 }

@@ -1,6 +1,6 @@
 package io.millrace.client.internal.consumer;
 
-import io.millrace.client.consumer.ResetPolicy;
+import io.millrace.client.consumer.OffsetResetStrategy;
 
 /** The position at which a consumer starts reading a partition. */
 sealed interface StartPosition {
@@ -19,11 +19,11 @@ sealed interface StartPosition {
     /** No position. The application gets an error. */
     record None() implements StartPosition {}
 
-    static StartPosition of(ResetPolicy policy) {
+    static StartPosition of(OffsetResetStrategy policy) {
         return switch (policy) {
             case EARLIEST -> new Earliest();
             case LATEST -> new Latest();
-            case ERROR -> new None();
+            case NONE -> new None();
         };
     }
 }

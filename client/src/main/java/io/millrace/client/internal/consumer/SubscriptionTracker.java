@@ -1,6 +1,6 @@
 package io.millrace.client.internal.consumer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import org.jspecify.annotations.Nullable;
 
@@ -69,7 +69,7 @@ final class SubscriptionTracker {
      */
     boolean handleRejection(TopicSubscription sent, MillraceException error) {
         boolean invalid =
-                error.reason() == FailureReason.INVALID_REQUEST || error.reason() == FailureReason.INVALID_TOPIC_NAME;
+                error.errorCode() == ErrorCode.INVALID_REQUEST || error.errorCode() == ErrorCode.INVALID_TOPIC_NAME;
         if (!invalid || accepted == null || sent.equals(accepted)) {
             return false;
         }

@@ -1,6 +1,6 @@
 package io.millrace.client.internal.consumer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.RecordHandler;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The loop behind {@code Consumer.forEach}. It runs on the calling thread, applies the group's decisions, and passes
- * prefetched records to {@link RecordWorkers}.
+ * prefetched records to {@link WorkerPool}.
  */
 final class WorkerDispatcher {
     /** The longest wait between two iterations. No signal is raised when the member leaves the group by itself. */
@@ -22,14 +22,14 @@ final class WorkerDispatcher {
     private static final int RECORDS_PER_ROUND_MAX = 1_000;
 
     private final AssignedPartitions partitions;
-    private final HandledOffsets handled;
+    private final HandledOffsetTracker handled;
     private final Signal signal;
-    private final @Nullable GroupReading group;
+    private final @Nullable ConsumerCoordinator group;
 
     /** Null unless {@link #run} is in progress. */
-    private volatile @Nullable RecordWorkers activeWorkers;
+    private volatile @Nullable WorkerPool activeWorkers;
 
-    WorkerDispatcher(AssignedPartitions partitions, HandledOffsets handled, Signal signal, @Nullable GroupReading group) {
+    WorkerDispatcher(AssignedPartitions partitions, HandledOffsetTracker handled, Signal signal, @Nullable ConsumerCoordinator group) {
         this.partitions = partitions;
         this.handled = handled;
         this.signal = signal;
@@ -41,8 +41,8 @@ final class WorkerDispatcher {
     }
 
     boolean isWorkerThread() {
-        RecordWorkers workers = activeWorkers;
-        return workers != null && workers.isOne(Thread.currentThread());
+        WorkerPool workers = activeWorkers;
+        return workers != null && workers.isWorkerThread(Thread.currentThread());
     }
 
     /**
@@ -58,8 +58,8 @@ final class WorkerDispatcher {
             Runnable beforeStart,
             BooleanSupplier isClosed,
             Runnable throwFailure) {
-        try (RecordWorkers workers =
-                new RecordWorkers(settings, handler, new OwnershipCheck(), this::onProcessed, signal::raise)) {
+        try (WorkerPool workers =
+                new WorkerPool(settings, handler, new OwnershipCheck(), this::onProcessed, signal::raise)) {
             beforeStart.run();
             activeWorkers = workers;
             dispatch(workers, isClosed, throwFailure);
@@ -69,26 +69,26 @@ final class WorkerDispatcher {
         }
     }
 
-    private void dispatch(RecordWorkers workers, BooleanSupplier isClosed, Runnable throwFailure) {
+    private void dispatch(WorkerPool workers, BooleanSupplier isClosed, Runnable throwFailure) {
         long lastProcessedCount = -1;
         for (long seen = signal.count(); !isClosed.getAsBoolean(); seen = signal.count()) {
             if (group != null) {
                 // Stuck workers count as an application that does not poll.
-                if (!workers.isHandling() || handled.doneCount() != lastProcessedCount) {
-                    lastProcessedCount = handled.doneCount();
-                    group.polled();
+                if (!workers.isHandling() || handled.completedCount() != lastProcessedCount) {
+                    lastProcessedCount = handled.completedCount();
+                    group.onPoll();
                 }
-                group.takeUp();
+                group.applyAssignmentChanges();
             }
             boolean dispatchedAny = !isDeliverySuspended() && dispatchRound(workers);
-            RecordWorkers.Failed failed = workers.failure();
+            WorkerPool.WorkerFailure failed = workers.failure();
             if (failed != null) {
                 throw handlerFailed(failed.record(), failed.thrown());
             }
             if (!dispatchedAny) {
                 throwFailure.run();
                 long waitNanos =
-                        group == null ? CHECK_INTERVAL_NANOS : Math.min(group.commitNanos(), CHECK_INTERVAL_NANOS);
+                        group == null ? CHECK_INTERVAL_NANOS : Math.min(group.autoCommitIntervalNanos(), CHECK_INTERVAL_NANOS);
                 signal.await(seen, System.nanoTime() + waitNanos);
             }
             if (signal.takeWakeup()) {
@@ -98,9 +98,9 @@ final class WorkerDispatcher {
     }
 
     /** Returns whether any record was dispatched. */
-    private boolean dispatchRound(RecordWorkers workers) {
+    private boolean dispatchRound(WorkerPool workers) {
         boolean dispatchedAny = false;
-        for (PartitionFeed feed : partitions.nextRound()) {
+        for (PartitionFetcher feed : partitions.nextRound()) {
             for (int i = 0; i < RECORDS_PER_ROUND_MAX && partitions.offerNext(feed, workers); i++) {
                 dispatchedAny = true;
             }
@@ -114,7 +114,7 @@ final class WorkerDispatcher {
     }
 
     private void onProcessed(ConsumerRecord record) {
-        if (handled.done(record)) {
+        if (handled.complete(record)) {
             signal.raise();
         }
     }
@@ -124,11 +124,11 @@ final class WorkerDispatcher {
                 ? Map.of()
                 : Map.of(
                         "topic", record.topic(),
-                        "partition", Integer.toString(record.partition().partition()),
+                        "partition", Integer.toString(record.topicPartition().partition()),
                         "offset", Long.toString(record.offset()));
-        String location = record == null ? "" : " at offset " + record.offset() + " of " + record.partition();
+        String location = record == null ? "" : " at offset " + record.offset() + " of " + record.topicPartition();
         return new MillraceException(
-                FailureReason.INTERNAL_ERROR,
+                ErrorCode.INTERNAL_ERROR,
                 "The record handler failed" + location + ": " + thrown,
                 metadata,
                 true,
@@ -137,15 +137,15 @@ final class WorkerDispatcher {
     }
 
     /** Lets a worker skip a queued record whose partition was lost or repositioned in the meantime. */
-    private final class OwnershipCheck implements RecordWorkers.Mandate {
+    private final class OwnershipCheck implements WorkerPool.OwnershipCheck {
         @Override
         public boolean isSuspended() {
             return isDeliverySuspended();
         }
 
         @Override
-        public boolean holds(ConsumerRecord record) {
-            return handled.mayBegin(record);
+        public boolean owns(ConsumerRecord record) {
+            return handled.shouldHandle(record);
         }
     }
 }

@@ -2,12 +2,12 @@
  * The implementation of {@code Consumer} and {@code PartitionReader}. Not part of the API. Start with
  * {@code DefaultConsumer}.
  *
- * <p>Each partition has its own {@code PartitionFeed}, with one fetch in flight and a bounded prefetch buffer. A
+ * <p>Each partition has its own {@code PartitionFetcher}, with one fetch in flight and a bounded prefetch buffer. A
  * partition that is leaderless, paused or slow therefore delays no other. Back-pressure means not fetching. The thread
  * that takes the records decodes their batches.
  *
- * <p>{@code GroupMember} runs the group protocol on the client's threads. {@code GroupReading} applies its results on
- * the polling thread, calls the rebalance listener, and commits the progress that {@code HandledOffsets} tracks.
+ * <p>{@code GroupMember} runs the group protocol on the client's threads. {@code ConsumerCoordinator} applies its results on
+ * the polling thread, calls the rebalance listener, and commits the progress that {@code HandledOffsetTracker} tracks.
  */
 @NullMarked
 package io.millrace.client.internal.consumer;

@@ -17,24 +17,24 @@ import java.util.Arrays;
  * The fields alias the array that holds the serialized message, so a reference to one field retains the whole message.
  */
 final class AliasingMarshaller<T extends MessageLite> implements MethodDescriptor.Marshaller<T> {
-    private final MethodDescriptor.Marshaller<T> usual;
+    private final MethodDescriptor.Marshaller<T> delegate;
     private final Parser<T> parser;
 
     /** @param delegate the default marshaller for the same message type, used for serialization */
-    AliasingMarshaller(MethodDescriptor.Marshaller<T> usual, Parser<T> parser) {
-        this.usual = usual;
+    AliasingMarshaller(MethodDescriptor.Marshaller<T> delegate, Parser<T> parser) {
+        this.delegate = delegate;
         this.parser = parser;
     }
 
     @Override
     public InputStream stream(T message) {
-        return usual.stream(message);
+        return delegate.stream(message);
     }
 
     @Override
     public T parse(InputStream stream) {
         try {
-            return ByteStrings.parseSharing(parser, bytesOf(stream));
+            return ByteStrings.parseAliased(parser, readFully(stream));
         } catch (InvalidProtocolBufferException e) {
             throw Status.INTERNAL
                     .withDescription("Invalid protobuf byte sequence")
@@ -46,7 +46,7 @@ final class AliasingMarshaller<T extends MessageLite> implements MethodDescripto
     }
 
     /** Reads the whole stream, into a single array without intermediate buffers if its length is known. */
-    private static byte[] bytesOf(InputStream stream) throws IOException {
+    private static byte[] readFully(InputStream stream) throws IOException {
         if (!(stream instanceof KnownLength)) {
             return stream.readAllBytes();
         }

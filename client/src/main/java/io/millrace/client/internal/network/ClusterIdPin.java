@@ -9,7 +9,7 @@ import io.grpc.ForwardingClientCallListener.SimpleForwardingClientCallListener;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.ClusterIdHeader;
 import java.util.Map;
@@ -40,7 +40,7 @@ public final class ClusterIdPin implements ClientInterceptor {
             public void start(Listener<S> listener, Metadata headers) {
                 String id = Objects.requireNonNull(pinned.get());
                 if (id.isEmpty()) {
-                    super.start(new Learner<>(listener, delegate()), headers);
+                    super.start(new PinningListener<>(listener, delegate()), headers);
                 } else {
                     headers.put(HEADER, id);
                     super.start(listener, headers);
@@ -53,18 +53,18 @@ public final class ClusterIdPin implements ClientInterceptor {
      * The listener of a call that started before an id was pinned. Two such calls can reach different clusters. The
      * later response is then discarded, so that the client never learns another cluster's brokers.
      */
-    private final class Learner<S> extends SimpleForwardingClientCallListener<S> {
+    private final class PinningListener<S> extends SimpleForwardingClientCallListener<S> {
         private final ClientCall<?, S> call;
         private @Nullable MillraceException mismatch;
 
-        Learner(ClientCall.Listener<S> listener, ClientCall<?, S> call) {
+        PinningListener(ClientCall.Listener<S> listener, ClientCall<?, S> call) {
             super(listener);
             this.call = call;
         }
 
         @Override
         public void onHeaders(Metadata headers) {
-            learn(headers);
+            pinOrVerify(headers);
             if (mismatch == null) {
                 super.onHeaders(headers);
             } else {
@@ -81,7 +81,7 @@ public final class ClusterIdPin implements ClientInterceptor {
 
         @Override
         public void onClose(Status status, Metadata trailers) {
-            learn(trailers); // an error can come without headers
+            pinOrVerify(trailers); // an error can come without headers
             if (mismatch == null) {
                 super.onClose(status, trailers);
             } else {
@@ -89,7 +89,7 @@ public final class ClusterIdPin implements ClientInterceptor {
             }
         }
 
-        private void learn(Metadata metadata) {
+        private void pinOrVerify(Metadata metadata) {
             String actual = metadata.get(HEADER);
             if (actual == null) {
                 return;
@@ -99,7 +99,7 @@ public final class ClusterIdPin implements ClientInterceptor {
             if (!expected.equals(actual)) {
                 // The other cluster may have applied the request, so the outcome is unknown.
                 mismatch = new MillraceException(
-                        FailureReason.INCONSISTENT_CLUSTER_ID,
+                        ErrorCode.INCONSISTENT_CLUSTER_ID,
                         ClusterIdHeader.mismatch(expected, actual),
                         Map.of("expected_cluster_id", expected, "cluster_id", actual),
                         true,

@@ -45,7 +45,7 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
             CompressionTypes compression,
             List<@Nullable Leader> leaders,
             List<List<Integer>> replicas,
-            long learnedAtNanos) {
+            long updatedAtNanos) {
         public TopicView {
             // List.copyOf does not allow null elements.
             leaders = Collections.unmodifiableList(new ArrayList<>(leaders));
@@ -86,17 +86,17 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
     }
 
     /** Returns a view with the response merged in. Topics that the response does not mention are unchanged. */
-    ClusterView updated(GetMetadataResponse answer, long nowNanos) {
+    ClusterView updated(GetMetadataResponse response, long nowNanos) {
         Map<Integer, HostPort> newBrokers = new HashMap<>();
         Map<Integer, String> newRacks = new HashMap<>();
-        for (Broker broker : answer.getBrokersList()) {
+        for (Broker broker : response.getBrokersList()) {
             newBrokers.put(broker.getId(), new HostPort(broker.getHost(), broker.getPort()));
             if (!broker.getRack().isEmpty()) {
                 newRacks.put(broker.getId(), broker.getRack());
             }
         }
         ClusterView view = newBrokers.isEmpty() ? this : new ClusterView(newBrokers, newRacks, topics);
-        for (Topic topic : answer.getTopicsList()) {
+        for (Topic topic : response.getTopicsList()) {
             view = view.withTopic(topic, nowNanos);
         }
         return view;
@@ -149,7 +149,7 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
         leaders.set(partition, brokerId == null ? null : new Leader(brokerId, known == null ? 0 : known.term()));
         return with(
                 name,
-                new TopicView(topic.id(), topic.compression(), leaders, topic.replicas(), topic.learnedAtNanos()));
+                new TopicView(topic.id(), topic.compression(), leaders, topic.replicas(), topic.updatedAtNanos()));
     }
 
     ClusterView withBroker(int id, HostPort address) {

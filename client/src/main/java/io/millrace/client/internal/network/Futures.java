@@ -1,6 +1,6 @@
 package io.millrace.client.internal.network;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.record.CompressionUnavailableException;
 import java.util.Map;
@@ -23,9 +23,9 @@ public final class Futures {
             return future.get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new MillraceException(FailureReason.INTERRUPTED, "interrupted while waiting for the call to complete", Map.of());
+            throw new MillraceException(ErrorCode.INTERRUPTED, "interrupted while waiting for the call to complete", Map.of());
         } catch (ExecutionException e) {
-            throw ClientErrors.withCallerStack(failure(e));
+            throw ClientErrors.withCallerStack(unwrap(e));
         }
     }
 
@@ -34,19 +34,19 @@ public final class Futures {
      * thread if it is already complete.
      */
     @SuppressWarnings("FutureReturnValueIgnored") // Both outcomes are handled.
-    public static <T> void then(
+    public static <T> void onComplete(
             CompletableFuture<T> future, Consumer<? super T> onSuccess, Consumer<MillraceException> onFailure) {
         future.whenComplete((value, thrown) -> {
             if (thrown == null) {
                 onSuccess.accept(value);
             } else {
-                onFailure.accept(failure(thrown));
+                onFailure.accept(unwrap(thrown));
             }
         });
     }
 
     /** Unwraps the cause of a failed future and converts it to a {@link MillraceException}. */
-    public static MillraceException failure(Throwable thrown) {
+    public static MillraceException unwrap(Throwable thrown) {
         Throwable cause = thrown;
         while ((cause instanceof CompletionException || cause instanceof ExecutionException)
                 && cause.getCause() != null) {
@@ -57,7 +57,7 @@ public final class Futures {
         }
         if (cause instanceof CompressionUnavailableException) {
             return new MillraceException(
-                    FailureReason.COMPRESSION_UNAVAILABLE,
+                    ErrorCode.COMPRESSION_UNAVAILABLE,
                     String.valueOf(cause.getMessage()),
                     Map.of(),
                     false,
@@ -65,6 +65,6 @@ public final class Futures {
                     cause);
         }
         return new MillraceException(
-                FailureReason.INTERNAL_ERROR, "internal client error: " + cause, Map.of(), true, null, cause);
+                ErrorCode.INTERNAL_ERROR, "internal client error: " + cause, Map.of(), true, null, cause);
     }
 }

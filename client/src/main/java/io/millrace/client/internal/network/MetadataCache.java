@@ -1,6 +1,6 @@
 package io.millrace.client.internal.network;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.network.ClusterView.TopicView;
@@ -31,7 +31,7 @@ public final class MetadataCache {
     private final Duration maxAge;
     private final Timers timers;
     private final Function<String, CompletableFuture<GetMetadataResponse>> source;
-    private final ConcurrentMap<String, CompletableFuture<TopicView>> underWay = new ConcurrentHashMap<>();
+    private final ConcurrentMap<String, CompletableFuture<TopicView>> inFlight = new ConcurrentHashMap<>();
     private volatile ClusterView view = ClusterView.EMPTY;
 
     /**
@@ -57,21 +57,21 @@ public final class MetadataCache {
      * time.
      */
     public CompletableFuture<TopicView> topic(String name) {
-        TopicView known = known(name);
-        if (known == null) {
-            return lookFor(name);
+        TopicView cached = cached(name);
+        if (cached == null) {
+            return lookUp(name);
         }
-        if (isOld(known)) {
+        if (isExpired(cached)) {
             refreshInBackground(name);
         }
-        return CompletableFuture.completedFuture(known);
+        return CompletableFuture.completedFuture(cached);
     }
 
     /**
      * Returns the cached metadata regardless of its age, or null. It does not read the clock, so it is cheap enough to
      * call for every record.
      */
-    public @Nullable TopicView known(String name) {
+    public @Nullable TopicView cached(String name) {
         return view.topics().get(name);
     }
 
@@ -81,32 +81,32 @@ public final class MetadataCache {
     }
 
     /** Returns metadata that has not expired, and refreshes it first if necessary. Fails like {@link #topic}. */
-    public CompletableFuture<TopicView> recent(String name) {
-        TopicView known = known(name);
-        return known == null || isOld(known) ? lookFor(name) : CompletableFuture.completedFuture(known);
+    public CompletableFuture<TopicView> fresh(String name) {
+        TopicView cached = cached(name);
+        return cached == null || isExpired(cached) ? lookUp(name) : CompletableFuture.completedFuture(cached);
     }
 
     /**
      * Looks up a topic. A request that is already in flight may predate the topic's creation, so its UNKNOWN_TOPIC
      * error triggers a new request.
      */
-    private CompletableFuture<TopicView> lookFor(String name) {
-        CompletableFuture<TopicView> earlier = underWay.get(name);
+    private CompletableFuture<TopicView> lookUp(String name) {
+        CompletableFuture<TopicView> earlier = inFlight.get(name);
         return earlier == null
                 ? refresh(name)
-                : earlier.exceptionallyCompose(thrown -> Futures.failure(thrown).reason() == FailureReason.UNKNOWN_TOPIC
+                : earlier.exceptionallyCompose(thrown -> Futures.unwrap(thrown).errorCode() == ErrorCode.UNKNOWN_TOPIC
                         ? refresh(name)
                         : CompletableFuture.failedFuture(thrown));
     }
 
-    private boolean isOld(TopicView known) {
-        return timers.nanoTime() - known.learnedAtNanos() > maxAge.toNanos();
+    private boolean isExpired(TopicView cached) {
+        return timers.nanoTime() - cached.updatedAtNanos() > maxAge.toNanos();
     }
 
     /** Returns the codecs that the topic allows, or all codecs if it is not cached. */
     public CompressionTypes compressionOf(String topic) {
-        TopicView known = known(topic);
-        return known == null ? CompressionTypes.ANY : known.compression();
+        TopicView cached = cached(topic);
+        return cached == null ? CompressionTypes.ANY : cached.compression();
     }
 
     Optional<HostPort> leaderAddress(String topic, int partition) {
@@ -133,14 +133,14 @@ public final class MetadataCache {
     }
 
     /** Updates the partition's leader after a failed request, and refreshes the topic in the background. */
-    void partitionFailed(String topic, int partition, HostPort asked, MillraceException failure) {
-        Optional<Hint> hint = Hint.in(failure);
+    void onPartitionError(String topic, int partition, HostPort failedAddress, MillraceException failure) {
+        Optional<LeaderHint> hint = LeaderHint.from(failure);
         if (hint.isPresent()) {
-            Hint leader = hint.get();
+            LeaderHint leader = hint.get();
             update(v ->
                     v.withBroker(leader.brokerId(), leader.address()).withLeader(topic, partition, leader.brokerId()));
         } else {
-            update(v -> v.leaderAddress(topic, partition).filter(asked::equals).isPresent()
+            update(v -> v.leaderAddress(topic, partition).filter(failedAddress::equals).isPresent()
                     ? v.withLeader(topic, partition, null)
                     : v);
         }
@@ -148,7 +148,7 @@ public final class MetadataCache {
     }
 
     /** Records the leader that a broker reported. */
-    void leads(String topic, int partition, int broker) {
+    void updateLeader(String topic, int partition, int broker) {
         HostPort address = view.brokers().get(broker);
         if (address == null) {
             refreshInBackground(topic);
@@ -157,12 +157,12 @@ public final class MetadataCache {
         }
     }
 
-    void learn(GetMetadataResponse answer) {
+    void merge(GetMetadataResponse response) {
         long now = timers.nanoTime();
-        update(v -> v.updated(answer, now));
+        update(v -> v.updated(response, now));
     }
 
-    public void learn(Topic topic) {
+    public void merge(Topic topic) {
         long now = timers.nanoTime();
         update(v -> v.withTopic(topic, now));
     }
@@ -173,36 +173,36 @@ public final class MetadataCache {
 
     /** Requests the topic's current metadata regardless of the cache, or joins a request in flight. */
     public CompletableFuture<TopicView> refresh(String name) {
-        CompletableFuture<TopicView> mine = new CompletableFuture<>();
-        CompletableFuture<TopicView> first = underWay.putIfAbsent(name, mine);
-        if (first != null) {
-            return first;
+        CompletableFuture<TopicView> request = new CompletableFuture<>();
+        CompletableFuture<TopicView> existing = inFlight.putIfAbsent(name, request);
+        if (existing != null) {
+            return existing;
         }
-        Futures.then(
+        Futures.onComplete(
                 source.apply(name),
-                answer -> {
-                    underWay.remove(name);
-                    learn(answer);
-                    TopicView topic = known(name);
+                response -> {
+                    inFlight.remove(name);
+                    merge(response);
+                    TopicView topic = cached(name);
                     if (topic == null) {
-                        mine.completeExceptionally(unknownTopic(name));
+                        request.completeExceptionally(unknownTopic(name));
                     } else {
-                        mine.complete(topic);
+                        request.complete(topic);
                     }
                 },
                 failure -> {
-                    underWay.remove(name);
-                    if (failure.reason() == FailureReason.UNKNOWN_TOPIC) {
+                    inFlight.remove(name);
+                    if (failure.errorCode() == ErrorCode.UNKNOWN_TOPIC) {
                         forget(name);
                     }
-                    mine.completeExceptionally(failure);
+                    request.completeExceptionally(failure);
                 });
-        return mine;
+        return request;
     }
 
     private static MillraceException unknownTopic(String name) {
         return new MillraceException(
-                FailureReason.UNKNOWN_TOPIC, "topic '" + name + "' does not exist", Map.of("topic", name));
+                ErrorCode.UNKNOWN_TOPIC, "topic '" + name + "' does not exist", Map.of("topic", name));
     }
 
     @SuppressWarnings("FutureReturnValueIgnored") // A caller that needs the result requests it and sees the error then.
@@ -215,15 +215,15 @@ public final class MetadataCache {
     }
 
     /** The leader that a non-leader broker names in a NO_LEADER error. */
-    record Hint(int brokerId, HostPort address) {
-        static Optional<Hint> in(MillraceException failure) {
+    record LeaderHint(int brokerId, HostPort address) {
+        static Optional<LeaderHint> from(MillraceException failure) {
             String id = failure.metadata().get("leader");
             String address = failure.metadata().get("leader_address");
-            if (failure.reason() != FailureReason.NO_LEADER || id == null || address == null) {
+            if (failure.errorCode() != ErrorCode.NO_LEADER || id == null || address == null) {
                 return Optional.empty();
             }
             try {
-                return Optional.of(new Hint(Integer.parseInt(id), HostPort.parse(address)));
+                return Optional.of(new LeaderHint(Integer.parseInt(id), HostPort.parse(address)));
             } catch (IllegalArgumentException e) {
                 // Ignore a malformed hint.
                 return Optional.empty();

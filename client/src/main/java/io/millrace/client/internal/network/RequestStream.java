@@ -4,7 +4,7 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import io.grpc.MethodDescriptor;
 import io.grpc.stub.StreamObserver;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.v1.Error;
@@ -63,9 +63,9 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
             Parser<A> parser,
             Message<Q, M> message,
             ToLongFunction<A> idOf,
-            BiConsumer<A, CompletableFuture<S>> answerTo,
-            boolean quick,
-            boolean patient) {
+            BiConsumer<A, CompletableFuture<S>> completer,
+            boolean completesInline,
+            boolean extendsTimeout) {
         interface Message<Q, M> {
             M of(long id, int timeoutMillis, Q request);
         }
@@ -80,8 +80,8 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
                                 .setRequest(request)
                                 .build(),
                         ProduceStreamResponse::getCorrelationId,
-                        (answer, future) ->
-                                complete(future, answer.hasResponse(), answer.getResponse(), answer.getError()),
+                        (result, future) ->
+                                complete(future, result.hasResponse(), result.getResponse(), result.getError()),
                         false,
                         false);
 
@@ -94,7 +94,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
                         .setRequest(request)
                         .build(),
                 FetchStreamResponse::getCorrelationId,
-                (answer, future) -> complete(future, answer.hasResponse(), answer.getResponse(), answer.getError()),
+                (result, future) -> complete(future, result.hasResponse(), result.getResponse(), result.getError()),
                 true,
                 true);
 
@@ -110,17 +110,17 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
             if (succeeded) {
                 future.complete(response);
             } else {
-                future.completeExceptionally(StatusTranslation.translate(error));
+                future.completeExceptionally(StatusTranslator.translate(error));
             }
         }
     }
 
-    private record Pending<S>(long untilNanos, int requestBytes, CompletableFuture<S> answer) {}
+    private record Pending<S>(long deadlineNanos, int requestBytes, CompletableFuture<S> result) {}
 
     /** How long each response extends the timeout of the other requests. */
-    private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(5);
+    private static final long TIMEOUT_EXTENSION_NANOS = TimeUnit.SECONDS.toNanos(5);
     /** The maximum extension of a timeout. After that the request is considered lost. */
-    private static final long LATE_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
+    private static final long TIMEOUT_EXTENSION_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
 
     private final Kind<Q, S, M, A> kind;
     private final HostPort address;
@@ -129,25 +129,25 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
     private final Consumer<Boolean> observer;
 
     /** The messages that were submitted before the transport was open. */
-    private final List<M> early = new ArrayList<>();
+    private final List<M> unsent = new ArrayList<>();
 
-    private @Nullable Wire<M> wire;
+    private @Nullable StreamTransport<M> transport;
     private final Map<Long, Pending<S>> pending = new HashMap<>();
     private long lastId;
     /** The highest correlation id that received a response in time. */
-    private long answeredId;
+    private long lastRespondedId;
     /** When the last timely response arrived. Initially far enough in the past to extend no timeout. */
-    private long heardNanos = System.nanoTime() - PATIENCE_NANOS;
+    private long lastResponseNanos = System.nanoTime() - TIMEOUT_EXTENSION_NANOS;
 
     private long timerAtNanos;
     private boolean timerArmed;
-    private @Nullable MillraceException endedBy;
+    private @Nullable MillraceException endCause;
 
     /** Opens the transport of a stream. */
     @FunctionalInterface
-    interface Opening<M, A> {
+    interface TransportOpener<M, A> {
         /** Opens the transport. The returned stage never fails. */
-        CompletionStage<Wire<M>> with(StreamObserver<A> answers);
+        CompletionStage<StreamTransport<M>> open(StreamObserver<A> responses);
     }
 
     /**
@@ -158,7 +158,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      */
     RequestStream(
             Kind<Q, S, M, A> kind,
-            Opening<M, A> opening,
+            TransportOpener<M, A> opener,
             HostPort address,
             Executor executor,
             Consumer<Boolean> observer) {
@@ -166,23 +166,23 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         this.address = address;
         this.executor = executor;
         this.observer = observer;
-        var unused = opening.with(new Answers()).thenAccept(this::opened);
+        var unused = opener.open(new ResponseObserver()).thenAccept(this::onOpened);
     }
 
-    private void opened(Wire<M> way) {
-        boolean isLate;
+    private void onOpened(StreamTransport<M> openTransport) {
+        boolean alreadyEnded;
         synchronized (this) {
-            isLate = endedBy != null;
-            wire = way;
-            if (!isLate) {
-                early.forEach(way::add);
+            alreadyEnded = endCause != null;
+            transport = openTransport;
+            if (!alreadyEnded) {
+                unsent.forEach(openTransport::add);
             }
-            early.clear();
+            unsent.clear();
         }
-        if (isLate) {
-            way.cancel("the stream timed out before it was opened");
+        if (alreadyEnded) {
+            openTransport.cancel("the stream timed out before it was opened");
         } else {
-            way.flush();
+            openTransport.flush();
         }
     }
 
@@ -193,49 +193,49 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * @return the response, or a {@link MillraceException} that indicates whether the request may have been applied
      */
     CompletableFuture<S> send(Q request, Duration timeout) {
-        CompletableFuture<S> answer = new CompletableFuture<>();
-        Wire<M> way;
+        CompletableFuture<S> result = new CompletableFuture<>();
+        StreamTransport<M> openTransport;
         synchronized (this) {
-            MillraceException end = endedBy;
+            MillraceException end = endCause;
             if (end != null) {
-                return CompletableFuture.failedFuture(ofUnsent(end));
+                return CompletableFuture.failedFuture(errorForUnsent(end));
             }
             long id = ++lastId;
             M message =
                     kind.message().of(id, (int) Math.min(Integer.MAX_VALUE, Math.max(1, timeout.toMillis())), request);
-            Pending<S> sent = new Pending<>(System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), answer);
+            Pending<S> sent = new Pending<>(System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), result);
             pending.put(id, sent);
-            arm(sent.untilNanos());
-            way = wire;
-            if (way == null) {
-                early.add(message);
+            arm(sent.deadlineNanos());
+            openTransport = transport;
+            if (openTransport == null) {
+                unsent.add(message);
             } else {
-                way.add(message);
+                openTransport.add(message);
             }
         }
-        if (way != null) {
-            way.flush();
+        if (openTransport != null) {
+            openTransport.flush();
         }
-        return answer;
+        return result;
     }
 
     /** Returns whether the stream has ended and accepts no more requests. */
     synchronized boolean hasEnded() {
-        return endedBy != null;
+        return endCause != null;
     }
 
     private synchronized boolean isSent() {
-        return wire != null && wire.isSent();
+        return transport != null && transport.isSent();
     }
 
     // ---------------------------------------------------------------------------------------------------- termination
 
-    private void failed(Throwable thrown) {
-        MillraceException failure = StatusTranslation.translate(thrown, address, isSent());
+    private void onStreamError(Throwable thrown) {
+        MillraceException failure = StatusTranslator.translate(thrown, address, isSent());
         end(
                 failure,
-                request -> ofUnanswered(request, failure),
-                !failure.reason().isConnectionTrouble());
+                request -> errorForPending(request, failure),
+                !failure.errorCode().isConnectionError());
     }
 
     /**
@@ -243,19 +243,19 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * the request, so the outcome is unknown. The exception is an oversized message, which also ends the stream and can
      * be identified by its size.
      */
-    private MillraceException ofUnanswered(Pending<S> request, MillraceException failure) {
-        boolean tooLarge = failure.reason() == FailureReason.MESSAGE_TOO_LARGE;
-        boolean isItself = tooLarge
+    private MillraceException errorForPending(Pending<S> request, MillraceException failure) {
+        boolean tooLarge = failure.errorCode() == ErrorCode.MESSAGE_TOO_LARGE;
+        boolean isOversizedRequest = tooLarge
                 && Integer.toString(request.requestBytes())
                         .equals(failure.metadata().get("size_bytes"));
-        if (isItself
+        if (isOversizedRequest
                 || failure.isOutcomeUnknown()
-                || failure.reason() == FailureReason.CONNECTION_FAILED
-                || failure.reason() == FailureReason.INCONSISTENT_CLUSTER_ID) {
+                || failure.errorCode() == ErrorCode.CONNECTION_FAILED
+                || failure.errorCode() == ErrorCode.INCONSISTENT_CLUSTER_ID) {
             return failure;
         }
         return new MillraceException(
-                FailureReason.CONNECTION_LOST,
+                ErrorCode.CONNECTION_LOST,
                 address + " closed the stream before responding: " + failure.getMessage(),
                 Map.of("address", address.toString()),
                 true,
@@ -267,19 +267,19 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * Returns the error for a request that was submitted after the stream ended. A MESSAGE_TOO_LARGE error belongs to
      * another request and is not passed on.
      */
-    private MillraceException ofUnsent(MillraceException end) {
-        return end.reason() == FailureReason.MESSAGE_TOO_LARGE
+    private MillraceException errorForUnsent(MillraceException end) {
+        return end.errorCode() == ErrorCode.MESSAGE_TOO_LARGE
                 ? new MillraceException(
-                        FailureReason.CONNECTION_FAILED,
+                        ErrorCode.CONNECTION_FAILED,
                         address + " has just closed the stream: " + end.getMessage(),
                         Map.of("address", address.toString()))
                 : ClientErrors.notSent(end);
     }
 
     /** Handles a normal end of the stream, as when the broker shuts down. */
-    private void completed() {
+    private void onStreamCompleted() {
         MillraceException failure = new MillraceException(
-                FailureReason.CONNECTION_LOST,
+                ErrorCode.CONNECTION_LOST,
                 address + " closed the stream before responding",
                 Map.of("address", address.toString()));
         end(failure, request -> failure, false);
@@ -292,16 +292,16 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * @param errorForPending returns the error for each pending request
      * @param reached whether the broker was reachable
      */
-    private void end(MillraceException failure, Function<Pending<S>, MillraceException> ofUnanswered, boolean reached) {
-        List<Pending<S>> unanswered;
+    private void end(MillraceException failure, Function<Pending<S>, MillraceException> errorForPending, boolean reached) {
+        List<Pending<S>> inFlight;
         synchronized (this) {
-            endedBy = failure;
-            unanswered = List.copyOf(pending.values());
+            endCause = failure;
+            inFlight = List.copyOf(pending.values());
             pending.clear();
         }
         observer.accept(reached);
-        unanswered.forEach(
-                request -> executor.execute(() -> request.answer().completeExceptionally(ofUnanswered.apply(request))));
+        inFlight.forEach(
+                request -> executor.execute(() -> request.result().completeExceptionally(errorForPending.apply(request))));
     }
 
     // ------------------------------------------------------------------------------------------------------- timeouts
@@ -310,21 +310,21 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * Arms the timer for the earliest deadline. It uses the system clock, like gRPC deadlines. The timer is not
      * rescheduled when that request completes, so most requests need no timer operation.
      */
-    private void arm(long untilNanos) {
-        if (!timerArmed || untilNanos - timerAtNanos < 0) {
+    private void arm(long deadlineNanos) {
+        if (!timerArmed || deadlineNanos - timerAtNanos < 0) {
             timerArmed = true;
-            timerAtNanos = untilNanos;
-            long delayNanos = Math.max(0, untilNanos - System.nanoTime());
+            timerAtNanos = deadlineNanos;
+            long delayNanos = Math.max(0, deadlineNanos - System.nanoTime());
             CompletableFuture.delayedExecutor(delayNanos, TimeUnit.NANOSECONDS, executor)
-                    .execute(() -> timeIsUp(untilNanos));
+                    .execute(() -> onTimer(deadlineNanos));
         }
     }
 
-    private void timeIsUp(long atNanos) {
-        boolean late = false;
-        List<Pending<S>> lost = new ArrayList<>();
+    private void onTimer(long atNanos) {
+        boolean streamTimedOut = false;
+        List<Pending<S>> expired = new ArrayList<>();
         synchronized (this) {
-            if (endedBy != null || !timerArmed || timerAtNanos != atNanos) {
+            if (endCause != null || !timerArmed || timerAtNanos != atNanos) {
                 return; // superseded by an earlier timer
             }
             timerArmed = false;
@@ -332,58 +332,58 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
             long earliest = Long.MAX_VALUE;
             for (Iterator<Map.Entry<Long, Pending<S>>> all = pending.entrySet().iterator(); all.hasNext(); ) {
                 Map.Entry<Long, Pending<S>> request = all.next();
-                long left = request.getValue().untilNanos() - now;
-                if (kind.patient()) {
-                    left = Math.max(left, Math.min(left + LATE_NANOS_MAX, heardNanos + PATIENCE_NANOS - now));
+                long remainingNanos = request.getValue().deadlineNanos() - now;
+                if (kind.extendsTimeout()) {
+                    remainingNanos = Math.max(remainingNanos, Math.min(remainingNanos + TIMEOUT_EXTENSION_NANOS_MAX, lastResponseNanos + TIMEOUT_EXTENSION_NANOS - now));
                 }
-                if (left <= 0 && request.getKey() < answeredId) {
-                    lost.add(request.getValue());
+                if (remainingNanos <= 0 && request.getKey() < lastRespondedId) {
+                    expired.add(request.getValue());
                     all.remove();
                 } else {
-                    late |= left <= 0;
-                    earliest = Math.min(earliest, left);
+                    streamTimedOut |= remainingNanos <= 0;
+                    earliest = Math.min(earliest, remainingNanos);
                 }
             }
-            if (!late && !pending.isEmpty()) {
+            if (!streamTimedOut && !pending.isEmpty()) {
                 arm(now + earliest);
             }
         }
-        lost.forEach(request -> executor.execute(() -> request.answer().completeExceptionally(noAnswer())));
-        if (late) {
-            giveUp();
+        expired.forEach(request -> executor.execute(() -> request.result().completeExceptionally(responseTimedOut())));
+        if (streamTimedOut) {
+            abortOnTimeout();
         }
     }
 
-    private MillraceException noAnswer() {
+    private MillraceException responseTimedOut() {
         return new MillraceException(
-                FailureReason.NO_RESPONSE,
+                ErrorCode.NO_RESPONSE,
                 "timed out waiting for a response from " + address,
                 Map.of("address", address.toString()));
     }
 
-    private void giveUp() {
+    private void abortOnTimeout() {
         MillraceException failure;
-        Wire<M> way;
+        StreamTransport<M> openTransport;
         synchronized (this) { // no message is sent after this block, so the reported outcome stays correct
-            way = wire;
+            openTransport = transport;
             boolean sent = isSent();
             failure = sent
-                    ? noAnswer()
+                    ? responseTimedOut()
                     : new MillraceException(
-                            FailureReason.CONNECTION_FAILED,
+                            ErrorCode.CONNECTION_FAILED,
                             "cannot connect to " + address + ": timed out",
                             Map.of("address", address.toString()));
-            endedBy = failure;
+            endCause = failure;
         }
         end(failure, request -> failure, false);
-        if (way != null) {
-            way.cancel(String.valueOf(failure.getMessage()));
+        if (openTransport != null) {
+            openTransport.cancel(String.valueOf(failure.getMessage()));
         }
     }
 
     // ------------------------------------------------------------------------------------------------------ responses
 
-    private final class Answers implements StreamObserver<A> {
+    private final class ResponseObserver implements StreamObserver<A> {
         @Override
         public void onNext(A message) {
             Pending<S> request;
@@ -391,29 +391,29 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
                 long id = kind.idOf().applyAsLong(message);
                 request = pending.remove(id);
                 if (request != null) {
-                    answeredId = Math.max(answeredId, id);
-                    heardNanos = System.nanoTime();
+                    lastRespondedId = Math.max(lastRespondedId, id);
+                    lastResponseNanos = System.nanoTime();
                 }
             }
             if (request == null) {
                 return; // the request already timed out
             }
             observer.accept(true);
-            if (kind.quick()) {
-                kind.answerTo().accept(message, request.answer());
+            if (kind.completesInline()) {
+                kind.completer().accept(message, request.result());
             } else {
-                executor.execute(() -> kind.answerTo().accept(message, request.answer()));
+                executor.execute(() -> kind.completer().accept(message, request.result()));
             }
         }
 
         @Override
         public void onError(Throwable thrown) {
-            failed(thrown);
+            onStreamError(thrown);
         }
 
         @Override
         public void onCompleted() {
-            completed();
+            onStreamCompleted();
         }
     }
 }

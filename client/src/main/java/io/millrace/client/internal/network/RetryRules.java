@@ -1,6 +1,6 @@
 package io.millrace.client.internal.network;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
 import java.time.Duration;
@@ -19,7 +19,7 @@ public final class RetryRules {
 
     /** Returns whether the error may be caused by stale metadata, on the broker or on the client. */
     public static boolean mayBeStaleMetadata(MillraceException failure) {
-        return failure.reason() == FailureReason.UNKNOWN_TOPIC || failure.reason() == FailureReason.UNKNOWN_PARTITION;
+        return failure.errorCode() == ErrorCode.UNKNOWN_TOPIC || failure.errorCode() == ErrorCode.UNKNOWN_PARTITION;
     }
 
     /**
@@ -42,7 +42,7 @@ public final class RetryRules {
             Duration remaining,
             RandomGenerator random) {
         // Another replica may take over from a failed one. If none does before the deadline, the caller gets the error.
-        boolean isTransient = failure.isRetriable() || failure.reason() == FailureReason.REPLICA_FAILED;
+        boolean isTransient = failure.isRetriable() || failure.errorCode() == ErrorCode.REPLICA_FAILED;
         boolean retriable = mayBeStaleMetadata(failure)
                 ? consecutiveFailures < UNKNOWN_TOPIC_RESPONSES_MAX
                 : isTransient && (repeatable || !failure.isOutcomeUnknown());

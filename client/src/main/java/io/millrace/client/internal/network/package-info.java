@@ -1,5 +1,5 @@
 /**
- * Connections, routing and retries. Not part of the API. Start with {@code Calls}.
+ * Connections, routing and retries. Not part of the API. Start with {@code RetryingCaller}.
  *
  * <p>Every call goes through one retry loop: choose a broker, make one attempt, learn from the error, and let
  * {@code RetryRules} decide whether and when to retry before the deadline. The loop consists of callbacks and blocks no

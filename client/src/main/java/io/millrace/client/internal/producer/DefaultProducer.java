@@ -1,21 +1,21 @@
 package io.millrace.client.internal.producer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.internal.network.Calls;
-import io.millrace.client.internal.network.Calls.Reply;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterView;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.BatchMode;
-import io.millrace.client.producer.PartitionChooser;
+import io.millrace.client.producer.Partitioner;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.ProducerStats;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendCallback;
 import io.millrace.client.producer.SendResult;
 import io.millrace.protocol.TopicName;
@@ -41,19 +41,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The implementation of {@link Producer}. It chooses a partition for each record, reserves buffer space and appends the
- * record to that partition's {@link PartitionQueue}, which batches and sends it. Thread-safe.
+ * record to that partition's {@link PartitionAccumulator}, which batches and sends it. Thread-safe.
  */
 public final class DefaultProducer implements Producer {
     private final ProducerSettings settings;
     private final ClientSettings clientSettings;
-    private final Calls calls;
+    private final RetryingCaller calls;
     private final Timers timers;
     private final RandomGenerator random;
     private final ProducerBuffer buffer;
     private final InterceptorChain interceptors;
-    private final ConcurrentMap<String, TopicQueues> topics = new ConcurrentHashMap<>();
+    private final ConcurrentMap<String, TopicAccumulator> topics = new ConcurrentHashMap<>();
     private final Counters counters = new Counters();
-    private final ProducerIdentity identity;
+    private final ProducerIdManager identity;
     private final Consumer<DefaultProducer> onClose;
     private volatile boolean closed;
     /** Whether pending records are failed instead of awaited. */
@@ -67,7 +67,7 @@ public final class DefaultProducer implements Producer {
     public DefaultProducer(
             ProducerSettings settings,
             ClientSettings clientSettings,
-            Calls calls,
+            RetryingCaller calls,
             Timers timers,
             RandomGenerator random,
             Consumer<DefaultProducer> onClose) {
@@ -77,13 +77,13 @@ public final class DefaultProducer implements Producer {
         this.timers = timers;
         this.random = random;
         this.onClose = onClose;
-        this.identity = new ProducerIdentity(calls, clientSettings.attemptTimeout());
+        this.identity = new ProducerIdManager(calls, clientSettings.attemptTimeout());
         this.buffer = new ProducerBuffer(settings.bufferBytesMax(), settings.blockMax());
         this.interceptors = new InterceptorChain(settings.hooks().interceptors());
     }
 
     @Override
-    public CompletableFuture<RecordPosition> send(ProducerRecord record) {
+    public CompletableFuture<RecordMetadata> send(ProducerRecord record) {
         SendFuture completion = new SendFuture();
         send(record, completion);
         return completion;
@@ -108,16 +108,16 @@ public final class DefaultProducer implements Producer {
 
     /** Fails a record that was not accepted. Earlier records are still written. */
     private void reject(SendCallback completion, MillraceException failure) {
-        if (settings.stopAtFailure()) {
+        if (settings.stopOnFailure()) {
             closed = true;
         }
         SendCallbacks.complete(completion, null, failure);
     }
 
     @Override
-    public RecordPosition sendSync(ProducerRecord record) {
+    public RecordMetadata sendSync(ProducerRecord record) {
         checkNotInCallback();
-        CompletableFuture<RecordPosition> completion = send(record);
+        CompletableFuture<RecordMetadata> completion = send(record);
         return Futures.await(completion);
     }
 
@@ -131,7 +131,7 @@ public final class DefaultProducer implements Producer {
         List<CompletableFuture<SendResult>> results = completions.stream()
                 .map(completion -> completion.<SendResult>handle((position, thrown) -> thrown == null
                         ? new SendResult.Written(position)
-                        : new SendResult.Failed(Futures.failure(thrown))))
+                        : new SendResult.Failed(Futures.unwrap(thrown))))
                 .toList();
         return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
                 .thenApply(done -> results.stream().map(CompletableFuture::join).toList());
@@ -157,37 +157,37 @@ public final class DefaultProducer implements Producer {
             return List.of();
         }
         List<SendFuture> completions = new ArrayList<>(records.size());
-        List<PartitionQueue.Taken> batch = new ArrayList<>(records.size());
+        List<PartitionAccumulator.PendingRecord> batch = new ArrayList<>(records.size());
         long totalBytes = 0;
         for (ProducerRecord record : records) {
             ProducerRecord intercepted = interceptors.beforeSend(record);
             SendFuture completion = new SendFuture();
             completions.add(completion);
-            long bytes = PartitionQueue.bufferBytesOf(intercepted);
+            long bytes = PartitionAccumulator.bufferBytesOf(intercepted);
             totalBytes += bytes; // If the cast below overflows, reserve() rejects this total.
-            batch.add(new PartitionQueue.Taken(
+            batch.add(new PartitionAccumulator.PendingRecord(
                     intercepted, (int) bytes, interceptors.wrap(intercepted, completion)));
         }
         try {
             if (closed) {
                 throw ProducerErrors.closed();
             }
-            PartitionQueue queue = commonQueue(batch, totalBytes);
+            PartitionAccumulator queue = commonQueue(batch, totalBytes);
             reserve("An atomic batch", totalBytes, null);
             queue.appendAtomically(batch);
         } catch (MillraceException e) {
-            batch.forEach(entry -> reject(entry.outcome(), e));
+            batch.forEach(entry -> reject(entry.callback(), e));
         } catch (InterruptedException e) {
             MillraceException failure = ProducerErrors.interrupted(e);
-            batch.forEach(entry -> reject(entry.outcome(), failure));
+            batch.forEach(entry -> reject(entry.callback(), failure));
         }
         return completions;
     }
 
     /** Returns the queue of the single partition to which all records of an atomic batch belong. */
-    private PartitionQueue commonQueue(List<PartitionQueue.Taken> batch, long totalBytes) throws InterruptedException {
+    private PartitionAccumulator commonQueue(List<PartitionAccumulator.PendingRecord> batch, long totalBytes) throws InterruptedException {
         ProducerRecord first = batch.get(0).record();
-        TopicQueues queues = queuesOf(first.topic());
+        TopicAccumulator queues = queuesOf(first.topic());
         Integer common = null;
         for (int i = 0; i < batch.size(); i++) {
             ProducerRecord record = batch.get(i).record();
@@ -196,7 +196,7 @@ public final class DefaultProducer implements Producer {
             }
             if (record.partition() != null
                     || record.key() != null
-                    || settings.hooks().chooser() != null) {
+                    || settings.hooks().partitioner() != null) {
                 int partition = partitionOf(record, queues, batch.get(i).bufferBytes(), null);
                 if (common != null && common != partition) {
                     throw ProducerErrors.spansPartitions(i, "partition " + partition, "partition " + common);
@@ -204,7 +204,7 @@ public final class DefaultProducer implements Producer {
                 common = partition;
             }
         }
-        return queues.queue(common == null ? partitionOf(first, queues, totalBytes, null) : common);
+        return queues.accumulator(common == null ? partitionOf(first, queues, totalBytes, null) : common);
     }
 
     /**
@@ -212,16 +212,16 @@ public final class DefaultProducer implements Producer {
      * appended before the call blocks.
      */
     private static final class StagedRecords {
-        private final Map<PartitionQueue, List<PartitionQueue.Taken>> byQueue = new LinkedHashMap<>();
+        private final Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> byQueue = new LinkedHashMap<>();
 
-        void add(PartitionQueue queue, PartitionQueue.Taken entry) {
+        void add(PartitionAccumulator queue, PartitionAccumulator.PendingRecord entry) {
             byQueue.computeIfAbsent(queue, first -> new ArrayList<>()).add(entry);
         }
 
         void append() {
-            Map<PartitionQueue, List<PartitionQueue.Taken>> all = new LinkedHashMap<>(byQueue);
+            Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> all = new LinkedHashMap<>(byQueue);
             byQueue.clear();
-            all.forEach(PartitionQueue::append);
+            all.forEach(PartitionAccumulator::append);
         }
     }
 
@@ -230,12 +230,12 @@ public final class DefaultProducer implements Producer {
         if (closed) {
             throw ProducerErrors.closed();
         }
-        TopicQueues queues = queuesOf(record.topic());
-        long bytes = PartitionQueue.bufferBytesOf(record);
+        TopicAccumulator queues = queuesOf(record.topic());
+        long bytes = PartitionAccumulator.bufferBytesOf(record);
         int partition = partitionOf(record, queues, bytes, staged);
         reserve("A record", bytes, staged);
-        PartitionQueue queue = queues.queue(partition);
-        PartitionQueue.Taken entry = new PartitionQueue.Taken(record, (int) bytes, completion);
+        PartitionAccumulator queue = queues.accumulator(partition);
+        PartitionAccumulator.PendingRecord entry = new PartitionAccumulator.PendingRecord(record, (int) bytes, completion);
         if (staged == null) {
             queue.append(entry);
         } else {
@@ -250,10 +250,10 @@ public final class DefaultProducer implements Producer {
     }
 
     private CompletableFuture<Void> flushAsync() {
-        return CompletableFuture.allOf(queues().map(PartitionQueue::flush).toArray(CompletableFuture<?>[]::new));
+        return CompletableFuture.allOf(queues().map(PartitionAccumulator::flush).toArray(CompletableFuture<?>[]::new));
     }
 
-    private Stream<PartitionQueue> queues() {
+    private Stream<PartitionAccumulator> queues() {
         return topics.values().stream().flatMap(topic -> topic.all().stream());
     }
 
@@ -269,7 +269,7 @@ public final class DefaultProducer implements Producer {
      */
     public void checkNotInCallback() {
         Thread current = Thread.currentThread();
-        if (queues().anyMatch(queue -> queue.isToldBy(current))) {
+        if (queues().anyMatch(queue -> queue.isCallbackThread(current))) {
             throw new IllegalStateException(
                     "A send callback cannot wait for its own producer, because that would deadlock. "
  + "Use send(), or call this method from another thread");
@@ -299,7 +299,7 @@ public final class DefaultProducer implements Producer {
             Thread.currentThread().interrupt();
             return abandon();
         } catch (ExecutionException e) {
-            throw Futures.failure(e); // Unreachable: a flush never fails.
+            throw Futures.unwrap(e); // Unreachable: a flush never fails.
         } finally {
             onClose.accept(this);
         }
@@ -307,64 +307,64 @@ public final class DefaultProducer implements Producer {
 
     /** Fails all pending records. Returns true if there were none. */
     private boolean abandon() {
-        boolean wasDone = queues().allMatch(PartitionQueue::isDone);
+        boolean wasDone = queues().allMatch(PartitionAccumulator::isDone);
         abandoned = true;
-        queues().forEach(PartitionQueue::abandon);
+        queues().forEach(PartitionAccumulator::abandon);
         return wasDone;
     }
 
-    private TopicQueues queuesOf(String topic) {
-        TopicQueues queues = topics.get(topic);
+    private TopicAccumulator queuesOf(String topic) {
+        TopicAccumulator queues = topics.get(topic);
         if (queues != null) {
             return queues;
         }
-        Optional<String> problem = TopicName.problemWith(topic);
+        Optional<String> problem = TopicName.validationError(topic);
         if (problem.isPresent()) {
-            throw new MillraceException(FailureReason.INVALID_TOPIC_NAME, problem.get(), Map.of("topic", topic));
+            throw new MillraceException(ErrorCode.INVALID_TOPIC_NAME, problem.get(), Map.of("topic", topic));
         }
         return topics.computeIfAbsent(topic, this::newQueues);
     }
 
-    private TopicQueues newQueues(String topic) {
-        AwaitedTopic awaited =
-                new AwaitedTopic(topic, settings.blockMax(), clientSettings.retryPolicy(), timers, random);
-        return new TopicQueues(
+    private TopicAccumulator newQueues(String topic) {
+        TopicCreationWait awaited =
+                new TopicCreationWait(topic, settings.blockMax(), clientSettings.retryPolicy(), timers, random);
+        return new TopicAccumulator(
                 awaited,
-                partition -> new PartitionQueue(
+                partition -> new PartitionAccumulator(
                         topic, partition, awaited, settings, clientSettings.attemptTimeout(), calls, timers, counters),
                 random.nextInt(),
                 settings.batchBytesMax());
     }
 
-    private int partitionOf(ProducerRecord record, TopicQueues queues, long bytes, @Nullable StagedRecords staged)
+    private int partitionOf(ProducerRecord record, TopicAccumulator queues, long bytes, @Nullable StagedRecords staged)
             throws InterruptedException {
         Integer explicit = record.partition();
         if (explicit != null) {
             return explicit;
         }
-        ClusterView.TopicView known = calls.metadata().known(record.topic());
+        ClusterView.TopicView known = calls.metadata().cached(record.topic());
         if (known == null && staged != null) {
             staged.append();
         }
         int partitions = known == null
-                ? awaitPartitions(record.topic(), queues.awaited())
+                ? awaitPartitions(record.topic(), queues.creationWait())
                 : known.leaders().size();
-        PartitionChooser chooser = settings.hooks().chooser();
+        Partitioner chooser = settings.hooks().partitioner();
         if (chooser == null) {
             return queues.choosePartition(record.key(), bytes, partitions);
         }
         // The partitioner may throw because it expects new partitions. No batch would then refresh the metadata.
         calls.metadata().keepFresh(record.topic());
-        return checkPartition(chooser.choose(record, partitions), partitions);
+        return checkPartition(chooser.partition(record, partitions), partitions);
     }
 
     /**
      * Waits for the partition count of a topic. A metadata request has the ordinary call timeout and may have been
      * started by another caller, so it is repeated until {@code blockMax} expires.
      */
-    private int awaitPartitions(String name, AwaitedTopic awaited) throws InterruptedException {
+    private int awaitPartitions(String name, TopicCreationWait awaited) throws InterruptedException {
         CompletableFuture<ClusterView.TopicView> topic = calls.metadata().topic(name);
-        Predicate<MillraceException> isTopicPending = awaited.notYet();
+        Predicate<MillraceException> isTopicPending = awaited.notYetCreated();
         MillraceException missing = null;
         long sinceNanos = timers.nanoTime();
         while (true) {
@@ -374,21 +374,21 @@ public final class DefaultProducer implements Producer {
                         .leaders()
                         .size();
             } catch (ExecutionException e) {
-                MillraceException failure = Futures.failure(e);
+                MillraceException failure = Futures.unwrap(e);
                 missing = isTopicPending.test(failure) ? failure : null;
                 if ((missing == null && !failure.isRetriable()) || remaining.isNegative() || closed) {
                     throw failure;
                 }
-                calls.checkThatThereIsACluster(sinceNanos);
+                calls.checkFirstContact(sinceNanos);
                 topic = missing == null
                         ? calls.metadata().topic(name)
-                        : awaited.pause().thenCompose(elapsed -> calls.metadata().topic(name));
+                        : awaited.backOff().thenCompose(elapsed -> calls.metadata().topic(name));
             } catch (TimeoutException e) {
                 if (missing != null) {
                     throw missing;
                 }
                 throw new MillraceException(
-                        FailureReason.CONNECTION_FAILED,
+                        ErrorCode.CONNECTION_FAILED,
                         "Timed out after " + settings.blockMax().toMillis()
  + " ms (blockMax) waiting for the metadata of topic '" + name + "'",
                         Map.of("topic", name),
@@ -427,7 +427,7 @@ public final class DefaultProducer implements Producer {
     
 
     /** Receives the partition queues' results, counts them and releases their buffer space. */
-    private final class Counters implements PartitionQueue.Owner {
+    private final class Counters implements PartitionAccumulator.Owner {
         private final LongAdder recordsAcknowledged = new LongAdder();
         private final LongAdder recordsFailed = new LongAdder();
         private final LongAdder batchesRetried = new LongAdder();
@@ -450,12 +450,12 @@ public final class DefaultProducer implements Producer {
         }
 
         @Override
-        public void acknowledged(ProducerBatch batch, Reply<ProduceResponse> reply) {
+        public void onAcknowledged(ProducerBatch batch, Reply<ProduceResponse> reply) {
             recordsAcknowledged.add(batch.recordCount());
             if (reply.retries() > 0) {
                 batchesRetried.increment();
             }
-            if (reply.mayBeTwice() && !settings.idempotent()) {
+            if (reply.possiblyDuplicated() && !settings.idempotent()) {
                 batchesPossiblyDuplicated.increment();
                 recordsPossiblyDuplicated.add(batch.recordCount());
             }
@@ -463,15 +463,15 @@ public final class DefaultProducer implements Producer {
         }
 
         @Override
-        public void failed(ProducerBatch batch) {
+        public void onFailed(ProducerBatch batch) {
             recordsFailed.add(batch.recordCount());
             buffer.release(batch.bufferBytes());
         }
 
         @Override
-        public void notTaken(PartitionQueue.Taken record, MillraceException failure) {
+        public void onAppendFailed(PartitionAccumulator.PendingRecord record, MillraceException failure) {
             buffer.release(record.bufferBytes());
-            reject(record.outcome(), failure);
+            reject(record.callback(), failure);
         }
 
         @Override

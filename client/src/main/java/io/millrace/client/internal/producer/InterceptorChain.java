@@ -16,7 +16,7 @@ final class InterceptorChain {
     ProducerRecord beforeSend(ProducerRecord record) {
         ProducerRecord result = record;
         for (ProducerInterceptor interceptor : interceptors) {
-            result = interceptor.beforeSend(result);
+            result = interceptor.onSend(result);
         }
         return result;
     }
@@ -29,9 +29,9 @@ final class InterceptorChain {
         return (position, failure) -> {
             for (ProducerInterceptor interceptor : interceptors) {
                 SendCallbacks.complete(
-                        (written, error) -> interceptor.afterSend(record, written, error), position, failure);
+                        (written, error) -> interceptor.onAcknowledgement(record, written, error), position, failure);
             }
-            callback.completed(position, failure);
+            callback.onCompletion(position, failure);
         };
     }
 }

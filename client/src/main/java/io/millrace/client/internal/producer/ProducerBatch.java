@@ -1,10 +1,10 @@
 package io.millrace.client.internal.producer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.ProducerRecord;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendCallback;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FlushPolicy;
@@ -33,19 +33,19 @@ final class ProducerBatch {
     private final int sizeMax;
     private final BatchCompression compression;
     /** Supplies the codecs that the topic allows. Evaluated when the batch is encoded. */
-    private final Supplier<CompressionTypes> types;
+    private final Supplier<CompressionTypes> allowedCodecs;
 
     private RecordBatchBuilder builder;
     /**
      * One callback per record. Parallel arrays avoid an object per record, of which hundreds of thousands may be
      * pending.
      */
-    private final ArrayList<SendCallback> outcomes = new ArrayList<>(RECORDS_EXPECTED);
+    private final ArrayList<SendCallback> callbacks = new ArrayList<>(RECORDS_EXPECTED);
 
     private long[] timestampsMillis = new long[RECORDS_EXPECTED];
     private int bufferBytes;
     private boolean atomic;
-    private boolean numbered;
+    private boolean sequenced;
     private long producerId;
     private short epoch;
     private int baseSequence;
@@ -58,11 +58,11 @@ final class ProducerBatch {
             int sizeMax,
             int sizeExpected,
             BatchCompression compression,
-            Supplier<CompressionTypes> types,
+            Supplier<CompressionTypes> allowedCodecs,
             long createdNanos) {
         this.sizeMax = sizeMax;
         this.compression = compression;
-        this.types = types;
+        this.allowedCodecs = allowedCodecs;
         this.builder = new RecordBatchBuilder(sizeMax, sizeExpected);
         this.createdNanos = createdNanos;
     }
@@ -74,26 +74,26 @@ final class ProducerBatch {
      * @param callback receives the record's result
      * @return false if the batch is full
      */
-    boolean tryAppend(ProducerRecord record, long timestampMillis, int recordBufferBytes, SendCallback outcome) {
-        makeRoom(); // allocate first, so that no record is ever in the batch without its callback
+    boolean tryAppend(ProducerRecord record, long timestampMillis, int recordBufferBytes, SendCallback callback) {
+        ensureCapacity(); // allocate first, so that no record is ever in the batch without its callback
         if (!builder.tryAppend(timestampMillis, record.key(), record.value(), record.headers())) {
             return false;
         }
-        add(timestampMillis, outcome);
+        add(timestampMillis, callback);
         bufferBytes += recordBufferBytes;
         return true;
     }
 
-    private void makeRoom() {
-        outcomes.ensureCapacity(outcomes.size() + 1);
-        if (outcomes.size() == timestampsMillis.length) {
+    private void ensureCapacity() {
+        callbacks.ensureCapacity(callbacks.size() + 1);
+        if (callbacks.size() == timestampsMillis.length) {
             timestampsMillis = Arrays.copyOf(timestampsMillis, 2 * timestampsMillis.length);
         }
     }
 
-    private void add(long timestampMillis, SendCallback outcome) {
-        timestampsMillis[outcomes.size()] = timestampMillis;
-        outcomes.add(outcome);
+    private void add(long timestampMillis, SendCallback callback) {
+        timestampsMillis[callbacks.size()] = timestampMillis;
+        callbacks.add(callback);
     }
 
     /** Forbids splitting the batch, so that all of its records are written or none is. */
@@ -106,7 +106,7 @@ final class ProducerBatch {
     }
 
     int recordCount() {
-        return outcomes.size();
+        return callbacks.size();
     }
 
     /** Returns the uncompressed size. */
@@ -122,29 +122,29 @@ final class ProducerBatch {
      * Sets the producer id, epoch and base sequence of an idempotent producer. May be called again only if the batch
      * was definitely not written with its previous sequence.
      */
-    void number(long producer, short producerEpoch, int sequence) {
+    void setSequence(long producer, short producerEpoch, int sequence) {
         producerId = producer;
         epoch = producerEpoch;
         baseSequence = sequence;
-        numbered = true;
-        encodeAnew();
+        sequenced = true;
+        invalidateEncoding();
     }
 
     /** Forces re-encoding before the next attempt. The batch must definitely not have been written. */
-    void encodeAnew() {
+    void invalidateEncoding() {
         outdated = encoded != null;
     }
 
-    boolean isNumbered() {
-        return numbered;
+    boolean hasSequence() {
+        return sequenced;
     }
 
     /**
      * Clears the sequence, so that a new one is assigned. The batch must definitely not have been written with the old
      * one.
      */
-    void forgetNumbers() {
-        numbered = false;
+    void clearSequence() {
+        sequenced = false;
     }
 
     /**
@@ -160,10 +160,10 @@ final class ProducerBatch {
             encoded = null;
             outdated = false;
         }
-        if (numbered) {
+        if (sequenced) {
             builder.producer(producerId, epoch, baseSequence);
         }
-        Bytes bytes = builder.build(CodecSelection.forSize(compression, builder.sizeInBytes()), types.get());
+        Bytes bytes = builder.build(CodecSelection.forSize(compression, builder.sizeInBytes()), allowedCodecs.get());
         encoded = bytes;
         return bytes;
     }
@@ -187,14 +187,14 @@ final class ProducerBatch {
         }
         Bytes whole = encoded();
         int halfBytes = whole.size() / 2;
-        ProducerBatch first = new ProducerBatch(sizeMax, halfBytes, compression, types, createdNanos);
-        ProducerBatch second = new ProducerBatch(sizeMax, halfBytes, compression, types, createdNanos);
+        ProducerBatch first = new ProducerBatch(sizeMax, halfBytes, compression, allowedCodecs, createdNanos);
+        ProducerBatch second = new ProducerBatch(sizeMax, halfBytes, compression, allowedCodecs, createdNanos);
         int index = 0;
         for (StoredRecord record : RecordBatch.at(whole, 0).records()) {
             ProducerBatch half = index < recordCount() / 2 ? first : second;
             append(half.builder, record);
-            half.makeRoom();
-            half.add(timestampsMillis[index], outcomes.get(index));
+            half.ensureCapacity();
+            half.add(timestampsMillis[index], callbacks.get(index));
             index++;
         }
         // Only the sum of the two reservations has to be exact.
@@ -213,13 +213,13 @@ final class ProducerBatch {
         long offset = response.getBaseOffset();
         FlushPolicy.When flush = flushOf(response);
         int duplicates = 0;
-        for (int place = 0; place < outcomes.size(); place++) {
+        for (int index = 0; index < callbacks.size(); index++) {
             boolean duplicate = duplicates < response.getDuplicatesCount()
-                    && response.getDuplicates(duplicates).getRecord() == place;
-            long at = duplicate ? response.getDuplicates(duplicates++).getOffset() : offset++;
-            RecordPosition position =
-                    new RecordPosition(topic, response.getPartition(), at, timestampsMillis[place], flush, duplicate);
-            SendCallbacks.complete(outcomes.get(place), position, null);
+                    && response.getDuplicates(duplicates).getRecord() == index;
+            long recordOffset = duplicate ? response.getDuplicates(duplicates++).getOffset() : offset++;
+            RecordMetadata metadata =
+                    new RecordMetadata(topic, response.getPartition(), recordOffset, timestampsMillis[index], flush, duplicate);
+            SendCallbacks.complete(callbacks.get(index), metadata, null);
         }
     }
 
@@ -233,16 +233,16 @@ final class ProducerBatch {
 
     void fail(MillraceException failure) {
         String invalidIndex = atomic ? failure.metadata().get(RECORD_INDEX) : null;
-        MillraceException ofOthers = invalidIndex == null ? failure : aborted(invalidIndex, failure);
-        for (int i = 0; i < outcomes.size(); i++) {
+        MillraceException othersFailure = invalidIndex == null ? failure : aborted(invalidIndex, failure);
+        for (int i = 0; i < callbacks.size(); i++) {
             boolean isInvalid = invalidIndex != null && invalidIndex.equals(Integer.toString(i));
-            SendCallbacks.complete(outcomes.get(i), null, isInvalid ? failure : ofOthers);
+            SendCallbacks.complete(callbacks.get(i), null, isInvalid ? failure : othersFailure);
         }
     }
 
     private static MillraceException aborted(String invalidIndex, MillraceException cause) {
         return new MillraceException(
-                FailureReason.BATCH_ABORTED,
+                ErrorCode.BATCH_ABORTED,
                 "The atomic batch was rejected because record " + invalidIndex + " is invalid (" + cause.getMessage()
                         + "). Fix or remove that record and send the batch again",
                 Map.of(RECORD_INDEX, invalidIndex),

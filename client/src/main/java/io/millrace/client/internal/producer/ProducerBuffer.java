@@ -1,6 +1,6 @@
 package io.millrace.client.internal.producer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import java.time.Duration;
 import java.util.Map;
@@ -29,7 +29,7 @@ final class ProducerBuffer {
     boolean tryAcquire(String what, long bytes) throws InterruptedException {
         if (bytes > capacityBytes) {
             throw new MillraceException(
-                    FailureReason.MESSAGE_TOO_LARGE,
+                    ErrorCode.MESSAGE_TOO_LARGE,
                     what + " of " + bytes + " bytes does not fit into the producer's buffer of " + capacityBytes
                             + " bytes (bufferBytesMax)",
                     errorMetadata(bytes));
@@ -45,7 +45,7 @@ final class ProducerBuffer {
     void acquire(long bytes) throws InterruptedException {
         if (!freeBytes.tryAcquire((int) bytes, blockMax.toNanos(), TimeUnit.NANOSECONDS)) {
             throw new MillraceException(
-                    FailureReason.BUFFER_FULL,
+                    ErrorCode.BUFFER_FULL,
                     "The producer's buffer of " + capacityBytes + " bytes (bufferBytesMax) has been full for "
                             + blockMax.toMillis() + " ms (blockMax)",
                     errorMetadata(bytes));

@@ -1,6 +1,6 @@
 package io.millrace.client.internal.producer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import java.time.Duration;
 import java.util.Map;
@@ -10,19 +10,19 @@ final class ProducerErrors {
     private ProducerErrors() {}
 
     static MillraceException closed() {
-        return new MillraceException(FailureReason.CLOSED, "The producer is closed", Map.of());
+        return new MillraceException(ErrorCode.CLOSED, "The producer is closed", Map.of());
     }
 
     /** Restores the thread's interrupt flag and returns the error to report. */
     static MillraceException interrupted(InterruptedException cause) {
         Thread.currentThread().interrupt();
         return new MillraceException(
-                FailureReason.INTERRUPTED, "Interrupted while waiting to send", Map.of(), false, null, cause);
+                ErrorCode.INTERRUPTED, "Interrupted while waiting to send", Map.of(), false, null, cause);
     }
 
     static MillraceException expiredBeforeSend(String topic, int partition, Duration deliveryTimeout) {
         return new MillraceException(
-                FailureReason.REQUEST_TIMED_OUT,
+                ErrorCode.REQUEST_TIMED_OUT,
                 "The record was not sent: earlier records for " + topic + "-" + partition + " took longer than "
                         + deliveryTimeout.toMillis() + " ms (deliveryTimeout)",
                 Map.of("topic", topic, "partition", Integer.toString(partition)));
@@ -30,7 +30,7 @@ final class ProducerErrors {
 
     static MillraceException spansPartitions(int index, String actual, String expected) {
         return new MillraceException(
-                FailureReason.INVALID_REQUEST,
+                ErrorCode.INVALID_REQUEST,
                 "An atomic batch must belong to one partition: record " + index + " belongs to " + actual
                         + ", earlier records to " + expected + ". Use one key or one partition, or BatchMode.PARTIAL",
                 Map.of("field", "partition"));

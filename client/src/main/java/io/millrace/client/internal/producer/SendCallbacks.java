@@ -1,7 +1,7 @@
 package io.millrace.client.internal.producer;
 
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.producer.RecordPosition;
+import io.millrace.client.producer.RecordMetadata;
 import io.millrace.client.producer.SendCallback;
 import org.jspecify.annotations.Nullable;
 
@@ -13,9 +13,9 @@ final class SendCallbacks {
      * Invokes a callback. An exception goes to the thread's uncaught exception handler, so that the callbacks of other
      * records still run.
      */
-    static void complete(SendCallback callback, @Nullable RecordPosition position, @Nullable MillraceException failure) {
+    static void complete(SendCallback callback, @Nullable RecordMetadata position, @Nullable MillraceException failure) {
         try {
-            callback.completed(position, failure);
+            callback.onCompletion(position, failure);
         } catch (RuntimeException | Error e) {
             Thread thread = Thread.currentThread();
             thread.getUncaughtExceptionHandler().uncaughtException(thread, e);

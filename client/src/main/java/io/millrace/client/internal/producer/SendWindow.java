@@ -1,8 +1,8 @@
 package io.millrace.client.internal.producer;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.internal.network.Calls.Reply;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.protocol.v1.ProduceResponse;
@@ -42,14 +42,14 @@ import org.jspecify.annotations.Nullable;
 final class SendWindow {
     private enum State {
         READY,
-        ON_ITS_WAY,
+        IN_FLIGHT,
         HELD,
         FAILED,
-        DECIDED
+        COMPLETED
     }
 
     /** The send state of one batch in the window. */
-    static final class Sending {
+    static final class BatchSend {
         final ProducerBatch batch;
         private State state = State.READY;
         private @Nullable Reply<ProduceResponse> reply;
@@ -59,13 +59,13 @@ final class SendWindow {
         /** Whether all earlier batches were complete when this one was sent. If so, a sequence error is final. */
         private boolean sentFirst;
         /** Whether the batch already got a new sequence after its first one was rejected. */
-        private boolean renumbered;
+        private boolean resequenced;
         /** Whether the batch was already recompressed because the topic does not allow its codec. */
         private boolean recompressed;
 
         private boolean failedBefore;
 
-        Sending(ProducerBatch batch) {
+        BatchSend(ProducerBatch batch) {
             this.batch = batch;
         }
 
@@ -80,25 +80,25 @@ final class SendWindow {
          * @throws IllegalStateException if the batch has not failed
          */
         MillraceException failure() {
-            MillraceException why = failure;
-            if (why == null) {
+            MillraceException error = failure;
+            if (error == null) {
                 throw new IllegalStateException("the batch has not failed");
             }
-            return maybeWritten && !why.isOutcomeUnknown()
-                    ? ClientErrors.afterAttempts(why, String.valueOf(why.getMessage()), true)
-                    : why;
+            return maybeWritten && !error.isOutcomeUnknown()
+                    ? ClientErrors.afterAttempts(error, String.valueOf(error.getMessage()), true)
+                    : error;
         }
     }
 
     private final int inFlightMax;
-    private final boolean stopAtFailure;
-    private final BatchNumbers numbers;
+    private final boolean stopOnFailure;
+    private final SequenceTracker sequences;
     private final ArrayDeque<ProducerBatch> closed = new ArrayDeque<>();
     /**
      * The batches in send order. It exceeds {@code inFlightMax} only after a split, and then only the first
      * {@code inFlightMax} are sent.
      */
-    private final List<Sending> window = new ArrayList<>();
+    private final List<BatchSend> window = new ArrayList<>();
 
     /** Whether sending has stopped because a batch failed with {@code stopOnFailure}. */
     private boolean stopped;
@@ -107,17 +107,17 @@ final class SendWindow {
      * Whether a batch with a sequence failed permanently. Nothing is sent until no batch behind it is in flight and a
      * new epoch starts.
      */
-    private boolean gap;
+    private boolean sequenceGap;
     /** Whether one of those failed batches was definitely not written. */
-    private boolean surelyNotWritten;
+    private boolean definitelyNotWritten;
 
     private boolean fenced;
 
     /** @param stopOnFailure whether to stop sending the batches behind a permanently failed batch */
-    SendWindow(int inFlightMax, boolean stopAtFailure, BatchNumbers numbers) {
+    SendWindow(int inFlightMax, boolean stopOnFailure, SequenceTracker sequences) {
         this.inFlightMax = inFlightMax;
-        this.stopAtFailure = stopAtFailure;
-        this.numbers = numbers;
+        this.stopOnFailure = stopOnFailure;
+        this.sequences = sequences;
     }
 
     void add(ProducerBatch batch) {
@@ -130,128 +130,128 @@ final class SendWindow {
     }
 
     /** Returns whether another closed batch could be sent immediately. */
-    boolean hasRoom() {
+    boolean hasCapacity() {
         return closed.isEmpty() && window.size() < inFlightMax;
     }
 
     /** Returns the next batch to send and marks it as in flight, or returns null if none can be sent now. */
-    @Nullable Sending next() {
-        if (stopped || gap) {
+    @Nullable BatchSend next() {
+        if (stopped || sequenceGap) {
             return null;
         }
         boolean first = true;
         for (int i = 0; i < Math.min(inFlightMax, window.size()); i++) {
-            Sending sending = window.get(i);
-            if (sending.state == State.READY) {
-                return send(sending, first);
+            BatchSend send = window.get(i);
+            if (send.state == State.READY) {
+                return markInFlight(send, first);
             }
-            if (sending.state == State.HELD || sending.state == State.FAILED || isLast(sending)) {
+            if (send.state == State.HELD || send.state == State.FAILED || stopsSending(send)) {
                 return null; // later batches would be rejected, or must not be sent
             }
-            first &= sending.state == State.DECIDED;
+            first &= send.state == State.COMPLETED;
         }
         ProducerBatch batch = window.size() < inFlightMax ? closed.poll() : null;
         if (batch == null) {
             return null;
         }
-        Sending sending = new Sending(batch);
-        window.add(sending);
-        return send(sending, first);
+        BatchSend send = new BatchSend(batch);
+        window.add(send);
+        return markInFlight(send, first);
     }
 
-    private static Sending send(Sending sending, boolean first) {
-        sending.state = State.ON_ITS_WAY;
-        sending.sentFirst = first;
-        return sending;
+    private static BatchSend markInFlight(BatchSend send, boolean first) {
+        send.state = State.IN_FLIGHT;
+        send.sentFirst = first;
+        return send;
     }
 
-    void acknowledged(Sending sending, Reply<ProduceResponse> reply) {
-        if (sending.state != State.ON_ITS_WAY) {
+    void acknowledged(BatchSend send, Reply<ProduceResponse> reply) {
+        if (send.state != State.IN_FLIGHT) {
             return; // abandoned in the meantime
         }
-        sending.reply =
-                sending.failedBefore ? new Reply<>(reply.message(), reply.retries() + 1, reply.mayBeTwice()) : reply;
-        sending.state = State.DECIDED;
+        send.reply =
+                send.failedBefore ? new Reply<>(reply.message(), reply.retries() + 1, reply.possiblyDuplicated()) : reply;
+        send.state = State.COMPLETED;
         settle();
     }
 
     /**
      * Records that the batch could not be sent, for example for lack of a producer id, or that all its attempts failed.
      */
-    void failed(Sending sending, MillraceException failure) {
-        if (sending.state != State.ON_ITS_WAY) {
+    void failed(BatchSend send, MillraceException failure) {
+        if (send.state != State.IN_FLIGHT) {
             return; // abandoned in the meantime
         }
-        sending.failure = failure;
-        sending.failedBefore = true;
-        sending.maybeWritten |= failure.isOutcomeUnknown();
-        if (sending.batch.isNumbered()) {
-            sending.state = isAheadOfOthers(sending, failure) ? State.HELD : State.FAILED;
+        send.failure = failure;
+        send.failedBefore = true;
+        send.maybeWritten |= failure.isOutcomeUnknown();
+        if (send.batch.hasSequence()) {
+            send.state = overtookPredecessor(send, failure) ? State.HELD : State.FAILED;
         } else {
-            giveUpOrAdapt(sending);
+            adaptOrFail(send);
         }
         settle();
     }
 
     /** Immediately fails all incomplete batches. */
     void abandon() {
-        closed.forEach(batch -> window.add(new Sending(batch)));
+        closed.forEach(batch -> window.add(new BatchSend(batch)));
         closed.clear();
-        for (Sending sending : window) {
-            if (sending.state != State.DECIDED) {
+        for (BatchSend send : window) {
+            if (send.state != State.COMPLETED) {
                 // A batch cannot have been written if one of its predecessors definitely was not.
-                sending.maybeWritten = !surelyNotWritten && (sending.maybeWritten || sending.state == State.ON_ITS_WAY);
-                sending.failure = new MillraceException(
-                        FailureReason.CLOSED, "the producer was closed before the record was acknowledged", Map.of());
-                sending.state = State.DECIDED;
+                send.maybeWritten = !definitelyNotWritten && (send.maybeWritten || send.state == State.IN_FLIGHT);
+                send.failure = new MillraceException(
+                        ErrorCode.CLOSED, "the producer was closed before the record was acknowledged", Map.of());
+                send.state = State.COMPLETED;
             }
         }
     }
 
-    boolean isFirstDecided() {
-        return !window.isEmpty() && window.get(0).state == State.DECIDED;
+    boolean isFirstCompleted() {
+        return !window.isEmpty() && window.get(0).state == State.COMPLETED;
     }
 
     /** Removes and returns the first batch if it is complete, or returns null. */
-    @Nullable Sending takeDecided() {
-        if (!isFirstDecided()) {
+    @Nullable BatchSend pollCompleted() {
+        if (!isFirstCompleted()) {
             return null;
         }
-        Sending decided = window.remove(0);
-        stopped |= isLast(decided);
-        return decided;
+        BatchSend completed = window.remove(0);
+        stopped |= stopsSending(completed);
+        return completed;
     }
 
-    private boolean isLast(Sending sending) {
-        return stopAtFailure && sending.state == State.DECIDED && sending.reply == null;
+    private boolean stopsSending(BatchSend send) {
+        return stopOnFailure && send.state == State.COMPLETED && send.reply == null;
     }
 
     /**
      * Returns whether the batch overtook its predecessor. If the producer's very first batch is the missing one, the
      * error is UNKNOWN_PRODUCER instead of OUT_OF_ORDER_SEQUENCE.
      */
-    private static boolean isAheadOfOthers(Sending sending, MillraceException failure) {
-        return !sending.sentFirst
-                && (failure.reason() == FailureReason.OUT_OF_ORDER_SEQUENCE
-                        || failure.reason() == FailureReason.UNKNOWN_PRODUCER);
+    private static boolean overtookPredecessor(BatchSend send, MillraceException failure) {
+        return !send.sentFirst
+                && (failure.errorCode() == ErrorCode.OUT_OF_ORDER_SEQUENCE
+                        || failure.errorCode() == ErrorCode.UNKNOWN_PRODUCER);
     }
 
     private void settle() {
-        giveUpTheFirst();
-        if (gap) {
-            startAnewIfAllHaveEnded();
+        completeFailedHead();
+        if (sequenceGap) {
+            bumpEpochIfDrained();
             return;
         }
-        for (Sending sending : window) {
-            if (sending.state == State.HELD) {
+        for (BatchSend send : window) {
+            if (send.state == State.HELD) {
                 window.stream().filter(held -> held.state == State.HELD).forEach(held -> held.state = State.READY);
                 return;
             }
-            if (sending.state == State.FAILED) {
-                startAnewIfAllHaveEnded();
+            if (send.state == State.FAILED) {
+                bumpEpochIfDrained();
                 return;
             }
-            if (sending.state != State.DECIDED) {
+            if (send.state != State.COMPLETED) {
                 return;
             }
         }
@@ -261,55 +261,55 @@ final class SendWindow {
      * Completes the permanently failed batches at the head of the window. Their callers need not wait for the batches
      * behind them, which can take another delivery timeout.
      */
-    private void giveUpTheFirst() {
-        for (Sending sending : window) {
-            if (sending.state == State.FAILED && !mayGoOutAnew(sending)) {
-                gap = true;
-                note(sending);
-                sending.state = State.DECIDED;
-            } else if (sending.state != State.DECIDED) {
+    private void completeFailedHead() {
+        for (BatchSend send : window) {
+            if (send.state == State.FAILED && !canResend(send)) {
+                sequenceGap = true;
+                recordFailure(send);
+                send.state = State.COMPLETED;
+            } else if (send.state != State.COMPLETED) {
                 return;
             }
         }
     }
 
-    private void note(Sending undecided) {
-        surelyNotWritten |= !undecided.maybeWritten;
-        MillraceException failure = undecided.failure;
-        fenced |= failure != null && failure.reason() == FailureReason.PRODUCER_FENCED;
+    private void recordFailure(BatchSend incomplete) {
+        definitelyNotWritten |= !incomplete.maybeWritten;
+        MillraceException failure = incomplete.failure;
+        fenced |= failure != null && failure.errorCode() == ErrorCode.PRODUCER_FENCED;
     }
 
-    private static boolean mayGoOutAnew(Sending failed) {
-        return (isNumbersRefused(failed) && !failed.renumbered) || isToBeEncodedAnew(failed) || isToBeSplit(failed);
+    private static boolean canResend(BatchSend failed) {
+        return (isProducerRejected(failed) && !failed.resequenced) || needsRecompression(failed) || needsSplit(failed);
     }
 
-    private void startAnewIfAllHaveEnded() {
-        if (window.stream().anyMatch(sending -> sending.state == State.ON_ITS_WAY)) {
+    private void bumpEpochIfDrained() {
+        if (window.stream().anyMatch(send -> send.state == State.IN_FLIGHT)) {
             return;
         }
-        for (Sending sending : List.copyOf(window)) {
-            if (sending.state == State.DECIDED) {
+        for (BatchSend send : List.copyOf(window)) {
+            if (send.state == State.COMPLETED) {
                 continue;
             }
-            note(sending);
-            if (!surelyNotWritten) {
-                sending.state = State.DECIDED;
-            } else if (sending.state != State.FAILED) {
-                renumber(sending);
-            } else if (isNumbersRefused(sending) && !sending.renumbered) {
-                sending.renumbered = true;
-                renumber(sending);
+            recordFailure(send);
+            if (!definitelyNotWritten) {
+                send.state = State.COMPLETED;
+            } else if (send.state != State.FAILED) {
+                resequence(send);
+            } else if (isProducerRejected(send) && !send.resequenced) {
+                send.resequenced = true;
+                resequence(send);
             } else {
-                giveUpOrAdapt(sending);
+                adaptOrFail(send);
             }
         }
         if (fenced) {
-            numbers.abandonProducerId();
+            sequences.abandonProducerId();
         } else {
-            numbers.beginEpoch();
+            sequences.bumpEpoch();
         }
-        gap = false;
-        surelyNotWritten = false;
+        sequenceGap = false;
+        definitelyNotWritten = false;
         fenced = false;
     }
 
@@ -318,16 +318,16 @@ final class SendWindow {
      * have been recreated, or the leader may know a later epoch. A sequence gap after an acknowledged batch does not
      * count; that error goes to the application.
      */
-    private static boolean isNumbersRefused(Sending sending) {
-        FailureReason reason = sending.failure().reason();
-        return reason == FailureReason.UNKNOWN_PRODUCER || reason == FailureReason.PRODUCER_FENCED;
+    private static boolean isProducerRejected(BatchSend send) {
+        ErrorCode errorCode = send.failure().errorCode();
+        return errorCode == ErrorCode.UNKNOWN_PRODUCER || errorCode == ErrorCode.PRODUCER_FENCED;
     }
 
-    private static void renumber(Sending sending) {
-        sending.batch.forgetNumbers();
-        sending.maybeWritten = false;
-        sending.failure = null;
-        sending.state = State.READY;
+    private static void resequence(BatchSend send) {
+        send.batch.clearSequence();
+        send.maybeWritten = false;
+        send.failure = null;
+        send.state = State.READY;
     }
 
     /**
@@ -335,48 +335,48 @@ final class SendWindow {
      * below the batch size although each record fits. The topic's allowed codecs may have been unknown or may have
      * changed.
      */
-    private void giveUpOrAdapt(Sending sending) {
-        if (isToBeEncodedAnew(sending)) {
-            sending.recompressed = true;
-            sending.batch.encodeAnew();
-            renumber(sending);
-        } else if (isToBeSplit(sending)) {
-            split(sending);
+    private void adaptOrFail(BatchSend send) {
+        if (needsRecompression(send)) {
+            send.recompressed = true;
+            send.batch.invalidateEncoding();
+            resequence(send);
+        } else if (needsSplit(send)) {
+            split(send);
         } else {
-            sending.state = State.DECIDED;
+            send.state = State.COMPLETED;
         }
     }
 
-    private static boolean isToBeEncodedAnew(Sending sending) {
-        return sending.failure().reason() == FailureReason.COMPRESSION_NOT_ALLOWED
-                && !sending.maybeWritten
-                && !sending.recompressed;
+    private static boolean needsRecompression(BatchSend send) {
+        return send.failure().errorCode() == ErrorCode.COMPRESSION_NOT_ALLOWED
+                && !send.maybeWritten
+                && !send.recompressed;
     }
 
-    private static boolean isToBeSplit(Sending sending) {
-        return !sending.batch.isAtomic()
-                && mayBeOfSomeRecords(sending.failure())
-                && !sending.failure().isOutcomeUnknown()
-                && sending.batch.recordCount() > 1;
+    private static boolean needsSplit(BatchSend send) {
+        return !send.batch.isAtomic()
+                && maySucceedAfterSplit(send.failure())
+                && !send.failure().isOutcomeUnknown()
+                && send.batch.recordCount() > 1;
     }
 
-    private static boolean mayBeOfSomeRecords(MillraceException refusal) {
-        return refusal.reason() == FailureReason.MESSAGE_TOO_LARGE
-                || (refusal.reason() == FailureReason.INVALID_REQUEST
-                        && "records.timestamp_millis".equals(refusal.metadata().get("field")));
+    private static boolean maySucceedAfterSplit(MillraceException rejection) {
+        return rejection.errorCode() == ErrorCode.MESSAGE_TOO_LARGE
+                || (rejection.errorCode() == ErrorCode.INVALID_REQUEST
+                        && "records.timestamp_millis".equals(rejection.metadata().get("field")));
     }
 
-    private void split(Sending sending) {
+    private void split(BatchSend send) {
         List<ProducerBatch> halves;
         try {
-            halves = sending.batch.split();
+            halves = send.batch.split();
         } catch (RuntimeException | Error e) { // out of memory
-            sending.failure = ClientErrors.notSent(Futures.failure(e));
-            sending.state = State.DECIDED;
+            send.failure = ClientErrors.notSent(Futures.unwrap(e));
+            send.state = State.COMPLETED;
             return;
         }
-        int at = window.indexOf(sending);
+        int at = window.indexOf(send);
         window.remove(at);
-        window.addAll(at, halves.stream().map(Sending::new).toList());
+        window.addAll(at, halves.stream().map(BatchSend::new).toList());
     }
 }

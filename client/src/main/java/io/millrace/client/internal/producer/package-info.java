@@ -1,6 +1,6 @@
 /**
  * The implementation of {@code Producer}. Not part of the API. Start with {@code DefaultProducer}. It passes each
- * record to the {@code PartitionQueue} of its partition, which builds batches and sends them through a
+ * record to the {@code PartitionAccumulator} of its partition, which builds batches and sends them through a
  * {@code SendWindow}. {@code ProducerBuffer} bounds the memory.
  *
  * <p>Up to {@code maxInFlight} full batches of a partition are in flight, and each is retried independently. Sequence

@@ -7,7 +7,7 @@ public final class Durations {
     /**
      * 100 years. In nanoseconds this is a third of the range of a long, so adding it to a clock value cannot overflow.
      */
-    private static final Duration FOR_EVER = Duration.ofDays(36_500);
+    private static final Duration FOREVER = Duration.ofDays(36_500);
 
     private Durations() {}
 
@@ -15,7 +15,7 @@ public final class Durations {
      * Caps an effectively infinite duration, such as {@code Duration.ofMillis(Long.MAX_VALUE)}, so that arithmetic on
      * it cannot overflow.
      */
-    public static Duration bounded(Duration given) {
-        return given.compareTo(FOR_EVER) > 0 ? FOR_EVER : given;
+    public static Duration bounded(Duration duration) {
+        return duration.compareTo(FOREVER) > 0 ? FOREVER : duration;
     }
 }

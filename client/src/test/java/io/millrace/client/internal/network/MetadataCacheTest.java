@@ -3,7 +3,7 @@ package io.millrace.client.internal.network;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.TestTimers;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.protocol.v1.GetMetadataResponse;
 import io.millrace.protocol.v1.Topic;
@@ -15,24 +15,24 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 class MetadataCacheTest {
-    private final List<CompletableFuture<GetMetadataResponse>> questions = new ArrayList<>();
+    private final List<CompletableFuture<GetMetadataResponse>> requests = new ArrayList<>();
 
     @Test
     void lookupDoesNotShareTheUnknownTopicErrorOfAnEarlierRequest() {
         try (TestTimers timers = new TestTimers()) {
             MetadataCache cache = new MetadataCache(List.of(), Duration.ofSeconds(10), timers, topic -> {
-                questions.add(new CompletableFuture<>());
-                return questions.get(questions.size() - 1);
+                requests.add(new CompletableFuture<>());
+                return requests.get(requests.size() - 1);
             });
             var before = cache.topic("late");
             var after = cache.topic("late");
-            var afterToo = cache.recent("late");
-            assertThat(questions).hasSize(1);
+            var afterToo = cache.fresh("late");
+            assertThat(requests).hasSize(1);
 
-            questions.get(0).completeExceptionally(new MillraceException(FailureReason.UNKNOWN_TOPIC, "no", Map.of()));
+            requests.get(0).completeExceptionally(new MillraceException(ErrorCode.UNKNOWN_TOPIC, "no", Map.of()));
             assertThat(before).isCompletedExceptionally();
-            assertThat(questions).hasSize(2);
-            questions
+            assertThat(requests).hasSize(2);
+            requests
                     .get(1)
                     .complete(GetMetadataResponse.newBuilder()
                             .addTopics(Topic.newBuilder().setName("late"))

@@ -13,7 +13,7 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.FakeCluster;
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.internal.util.ClientThreads;
@@ -57,26 +57,26 @@ class RequestStreamTest {
 
     private final ExecutorService threads = Executors.newCachedThreadPool(ClientThreads.named("test-stream"));
     private final BlockingQueue<ProduceStreamRequest> arrived = new ArrayBlockingQueue<>(100);
-    private final CompletableFuture<StreamObserver<ProduceStreamResponse>> answers = new CompletableFuture<>();
+    private final CompletableFuture<StreamObserver<ProduceStreamResponse>> responses = new CompletableFuture<>();
     private final List<Boolean> reached = new CopyOnWriteArrayList<>();
     private final CountDownLatch cancelled = new CountDownLatch(1);
-    private final boolean hasLinks;
+    private final boolean nativeProtocol;
     private volatile String identity = "";
-    private final Wires wires = new Wires(threads);
-    private LinkServer links;
+    private final TransportFactory transports = new TransportFactory(threads);
+    private FakeNativeServer nativeServer;
     private Server server;
     private ManagedChannel channel;
     private RequestStream<ProduceRequest, ProduceResponse, ?, ?> stream;
 
-    RequestStreamTest(boolean hasLinks) {
-        this.hasLinks = hasLinks;
+    RequestStreamTest(boolean nativeProtocol) {
+        this.nativeProtocol = nativeProtocol;
     }
 
     @BeforeEach
     void open() throws IOException {
-        links = new LinkServer(new Scripted()::produceStream);
+        nativeServer = new FakeNativeServer(new ScriptedService()::produceStream);
         server = NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
-                .addService(new Scripted())
+                .addService(new ScriptedService())
                 .build()
                 .start();
         HostPort address = new HostPort("127.0.0.1", server.getPort());
@@ -89,8 +89,8 @@ class RequestStreamTest {
     private RequestStream<ProduceRequest, ProduceResponse, ?, ?> produceStream(ManagedChannel to, HostPort address) {
         return new RequestStream<>(
                 RequestStream.Kind.PRODUCE,
-                answers -> wires.open(
-                        to, address, RequestStream.Kind.PRODUCE.method(), RequestStream.Kind.PRODUCE.parser(), answers),
+                responses -> transports.open(
+                        to, address, RequestStream.Kind.PRODUCE.method(), RequestStream.Kind.PRODUCE.parser(), responses),
                 address,
                 threads,
                 reached::add);
@@ -98,19 +98,19 @@ class RequestStreamTest {
 
     @AfterEach
     void close() throws IOException {
-        wires.close();
-        links.close();
+        transports.close();
+        nativeServer.close();
         channel.shutdownNow();
         server.shutdownNow();
         threads.shutdownNow();
     }
 
-    private final class Scripted extends MessageServiceGrpc.MessageServiceImplBase {
+    private final class ScriptedService extends MessageServiceGrpc.MessageServiceImplBase {
         @Override
         public void getNativeEndpoint(GetNativeEndpointRequest request, StreamObserver<GetNativeEndpointResponse> observer) {
-            if (hasLinks) {
+            if (nativeProtocol) {
                 observer.onNext(GetNativeEndpointResponse.newBuilder()
-                        .setPort(links.port())
+                        .setPort(nativeServer.port())
                         .setIdentity(identity)
                         .build());
                 observer.onCompleted();
@@ -121,7 +121,7 @@ class RequestStreamTest {
 
         @Override
         public StreamObserver<ProduceStreamRequest> produceStream(StreamObserver<ProduceStreamResponse> observer) {
-            answers.complete(observer);
+            responses.complete(observer);
             return new StreamObserver<>() {
                 @Override
                 public void onNext(ProduceStreamRequest message) {
@@ -149,10 +149,10 @@ class RequestStreamTest {
         assertThat(two.getRequest().getPartition()).isEqualTo(2);
         assertThat(one.getTimeoutMillis()).isEqualTo(60_000);
 
-        answer(two, 22);
+        respond(two, 22);
         assertThat(second.join().getBaseOffset()).isEqualTo(22);
         assertThat(first).isNotDone();
-        answer(one, 11);
+        respond(one, 11);
         assertThat(first.join().getBaseOffset()).isEqualTo(11);
         assertThat(reached).containsExactly(true, true);
     }
@@ -162,9 +162,9 @@ class RequestStreamTest {
         CompletableFuture<ProduceResponse> second = new CompletableFuture<>();
         CompletableFuture<Long> sum = send(1, LONG)
                 .thenApply(first -> first.getBaseOffset() + second.join().getBaseOffset());
-        Futures.then(send(2, LONG), second::complete, second::completeExceptionally);
-        answer(arrived.take(), 1);
-        answer(arrived.take(), 2);
+        Futures.onComplete(send(2, LONG), second::complete, second::completeExceptionally);
+        respond(arrived.take(), 1);
+        respond(arrived.take(), 2);
         assertThat(sum.join()).isEqualTo(3);
     }
 
@@ -173,7 +173,7 @@ class RequestStreamTest {
         for (int i = 1; i <= 20; i++) {
             CompletableFuture<String> thread =
                     send(i, LONG).thenApply(response -> Thread.currentThread().getName());
-            answer(arrived.take(), i);
+            respond(arrived.take(), i);
             assertThat(thread.join()).startsWith("test-stream");
         }
     }
@@ -183,8 +183,8 @@ class RequestStreamTest {
     void callbackOfTheOnlyPendingRequestMayBlockOnAnotherRequest() throws InterruptedException {
         CompletableFuture<ProduceResponse> second =
                 send(1, LONG).thenApply(first -> send(2, LONG).join());
-        answer(arrived.take(), 1);
-        answer(arrived.take(), 2);
+        respond(arrived.take(), 1);
+        respond(arrived.take(), 2);
         assertThat(second.join().getBaseOffset()).isEqualTo(2);
     }
 
@@ -192,7 +192,7 @@ class RequestStreamTest {
     void failedRequestDoesNotAffectOtherRequests() throws InterruptedException {
         CompletableFuture<ProduceResponse> failing = send(1, LONG);
         CompletableFuture<ProduceResponse> other = send(2, LONG);
-        answers.join()
+        responses.join()
                 .onNext(ProduceStreamResponse.newBuilder()
                         .setCorrelationId(arrived.take().getCorrelationId())
                         .setError(io.millrace.protocol.v1.Error.newBuilder()
@@ -203,21 +203,21 @@ class RequestStreamTest {
                                 .setRetryDelayMillis(70))
                         .build());
         MillraceException failure = failureOf(failing);
-        assertThat(failure.reason()).isEqualTo(FailureReason.NO_LEADER);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.NO_LEADER);
         assertThat(failure.isOutcomeUnknown()).isFalse();
         assertThat(failure.metadata()).containsEntry("leader", "3");
         assertThat(failure.retryDelay()).contains(Duration.ofMillis(70));
-        answer(arrived.take(), 5);
+        respond(arrived.take(), 5);
         assertThat(other.join().getBaseOffset()).isEqualTo(5);
     }
 
     @Test
     void pendingRequestsHaveUnknownOutcomeWhenTheStreamEnds() throws InterruptedException {
-        CompletableFuture<ProduceResponse> unanswered = send(1, LONG);
+        CompletableFuture<ProduceResponse> pending = send(1, LONG);
         arrived.take();
-        answers.join().onCompleted();
-        MillraceException failure = failureOf(unanswered);
-        assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_LOST);
+        responses.join().onCompleted();
+        MillraceException failure = failureOf(pending);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONNECTION_LOST);
         assertThat(failure.isOutcomeUnknown()).isTrue();
         assertThat(stream.hasEnded()).isTrue();
         assertThat(failureOf(stream.send(request(2), LONG)).isOutcomeUnknown()).isFalse();
@@ -226,10 +226,10 @@ class RequestStreamTest {
 
     @Test
     void brokerThatClosesAnIdleStreamIsMarkedUnreachable() throws InterruptedException {
-        CompletableFuture<ProduceResponse> answered = send(1, LONG);
-        answer(arrived.take(), 0);
-        answered.join();
-        answers.join().onCompleted();
+        CompletableFuture<ProduceResponse> completed = send(1, LONG);
+        respond(arrived.take(), 0);
+        completed.join();
+        responses.join().onCompleted();
         while (reached.size() < 2) {
             Thread.onSpinWait();
         }
@@ -239,7 +239,7 @@ class RequestStreamTest {
     /** The broker can report only the size of the oversized message, not its correlation id. */
     @Test
     void oversizedMessageIsRejectedAndOtherRequestsLoseTheConnection() throws InterruptedException {
-        assumeThat(hasLinks).isFalse(); // the native protocol rejects only the oversized request
+        assumeThat(nativeProtocol).isFalse(); // the native protocol rejects only the oversized request
         CompletableFuture<ProduceResponse> small = send(1, LONG);
         ProduceRequest batch = ProduceRequest.newBuilder()
                 .setRecordBatches(ByteString.copyFrom(new byte[1000]))
@@ -247,15 +247,15 @@ class RequestStreamTest {
         CompletableFuture<ProduceResponse> large = stream.send(batch, LONG);
         arrived.take();
         int size = arrived.take().getSerializedSize();
-        answers.join()
+        responses.join()
                 .onError(FakeCluster.error(
                         Status.Code.INVALID_ARGUMENT,
                         ErrorReason.MESSAGE_TOO_LARGE,
                         null,
                         Map.of("size_bytes", "" + size, "limit_bytes", "500")));
-        assertThat(failureOf(large).reason()).isEqualTo(FailureReason.MESSAGE_TOO_LARGE);
+        assertThat(failureOf(large).errorCode()).isEqualTo(ErrorCode.MESSAGE_TOO_LARGE);
         assertThat(failureOf(large).isOutcomeUnknown()).isFalse();
-        assertThat(failureOf(small).reason()).isEqualTo(FailureReason.CONNECTION_LOST);
+        assertThat(failureOf(small).errorCode()).isEqualTo(ErrorCode.CONNECTION_LOST);
         assertThat(failureOf(small).isOutcomeUnknown()).isTrue();
 
         MillraceException tooLate = failureOf(stream.send(request(3), LONG));
@@ -267,13 +267,13 @@ class RequestStreamTest {
 
     @Test
     void requestTimeoutEndsTheStream() throws InterruptedException {
-        CompletableFuture<ProduceResponse> patient = send(1, LONG);
-        CompletableFuture<ProduceResponse> hasty = send(2, Duration.ofMillis(50));
-        assertThat(failureOf(hasty).reason()).isIn(FailureReason.NO_RESPONSE, FailureReason.CONNECTION_FAILED);
-        assertThat(failureOf(patient).isRetriable()).isTrue();
+        CompletableFuture<ProduceResponse> longTimeout = send(1, LONG);
+        CompletableFuture<ProduceResponse> shortTimeout = send(2, Duration.ofMillis(50));
+        assertThat(failureOf(shortTimeout).errorCode()).isIn(ErrorCode.NO_RESPONSE, ErrorCode.CONNECTION_FAILED);
+        assertThat(failureOf(longTimeout).isRetriable()).isTrue();
         assertThat(stream.hasEnded()).isTrue();
-        if (failureOf(hasty).reason() == FailureReason.NO_RESPONSE) { // otherwise the stream never reached the server
-            answers.join();
+        if (failureOf(shortTimeout).errorCode() == ErrorCode.NO_RESPONSE) { // otherwise the stream never reached the server
+            responses.join();
             cancelled.await();
         }
     }
@@ -286,7 +286,7 @@ class RequestStreamTest {
                 NettyChannelBuilder.forAddress("127.0.0.1", port).usePlaintext().build(),
                 new HostPort("127.0.0.1", port));
         MillraceException failure = failureOf(refused.send(request(1), LONG));
-        assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONNECTION_FAILED);
         assertThat(failure.isOutcomeUnknown()).isFalse();
         while (reached.isEmpty()) {
             Thread.onSpinWait(); // the stream may have ended before the request was submitted
@@ -297,13 +297,13 @@ class RequestStreamTest {
 
     @Test
     void requestThatTimedOutBeforeConnectingIsNeverSent() {
-        CompletableFuture<Wire<ProduceStreamRequest>> late = new CompletableFuture<>();
+        CompletableFuture<StreamTransport<ProduceStreamRequest>> late = new CompletableFuture<>();
         RequestStream<ProduceRequest, ProduceResponse, ?, ?> waiting = new RequestStream<>(
                 RequestStream.Kind.PRODUCE, unused -> late, new HostPort("127.0.0.1", 1), threads, reached::add);
         MillraceException failure = failureOf(waiting.send(request(1), Duration.ofMillis(1)));
-        assertThat(failure.reason()).isEqualTo(FailureReason.CONNECTION_FAILED);
+        assertThat(failure.errorCode()).isEqualTo(ErrorCode.CONNECTION_FAILED);
         List<String> done = new CopyOnWriteArrayList<>();
-        late.complete(new Wire<>() {
+        late.complete(new StreamTransport<>() {
             @Override
             public void add(ProduceStreamRequest message) {
                 done.add("sent");
@@ -318,7 +318,7 @@ class RequestStreamTest {
             }
 
             @Override
-            public void cancel(String why) {
+            public void cancel(String reason) {
                 done.add("cancelled");
             }
         });
@@ -327,14 +327,14 @@ class RequestStreamTest {
 
     @Test
     void fallsBackToGrpcIfTheNativePortIsUnreachable() throws Exception {
-        assumeThat(hasLinks).isTrue();
+        assumeThat(nativeProtocol).isTrue();
         assertThat(send(1, LONG)).isNotDone();
         arrived.take();
-        assertThat(links.connections()).isEqualTo(1);
-        for (boolean isDeaf : new boolean[] {true, false}) {
-            links.close();
-            if (isDeaf) {
-                links = LinkServer.deaf();
+        assertThat(nativeServer.connections()).isEqualTo(1);
+        for (boolean unresponsive : new boolean[] {true, false}) {
+            nativeServer.close();
+            if (unresponsive) {
+                nativeServer = FakeNativeServer.unresponsive();
             }
             CompletableFuture<ProduceResponse> sent = produceStream(
                             channel, new HostPort("127.0.0.1", server.getPort()))
@@ -347,14 +347,14 @@ class RequestStreamTest {
     /** With port mapping, the advertised port may lead to another cluster. */
     @Test
     void fallsBackToGrpcIfTheNativePortBelongsToAnotherBroker() {
-        assumeThat(hasLinks).isTrue();
+        assumeThat(nativeProtocol).isTrue();
         identity = "another";
         var kind = RequestStream.Kind.PRODUCE;
         HostPort address = new HostPort("127.0.0.1", server.getPort());
-        Wire<ProduceStreamRequest> wire = wires.open(
+        StreamTransport<ProduceStreamRequest> transport = transports.open(
                         channel, address, kind.method(), kind.parser(), new StreamObserver<>() {
                             @Override
-                            public void onNext(ProduceStreamResponse answer) {}
+                            public void onNext(ProduceStreamResponse response) {}
 
                             @Override
                             public void onError(Throwable thrown) {}
@@ -364,11 +364,11 @@ class RequestStreamTest {
                         })
                 .toCompletableFuture()
                 .join();
-        assertThat(wire).isInstanceOf(GrpcWire.class);
+        assertThat(transport).isInstanceOf(GrpcTransport.class);
     }
 
     /** Returns a stream that never sends its requests and gets its responses from the test. */
-    private <Q, S, M extends MessageLite, A> RequestStream<Q, S, M, A> answeredBy(
+    private <Q, S, M extends MessageLite, A> RequestStream<Q, S, M, A> streamWithScriptedResponses(
             CompletableFuture<StreamObserver<A>> broker, RequestStream.Kind<Q, S, M, A> kind) {
         return new RequestStream<>(
                 kind,
@@ -385,13 +385,13 @@ class RequestStreamTest {
     @Test
     void timeoutFailsOnlyItsRequestIfALaterOneGotAResponse() {
         CompletableFuture<StreamObserver<ProduceStreamResponse>> broker = new CompletableFuture<>();
-        var produces = answeredBy(broker, RequestStream.Kind.PRODUCE);
+        var produces = streamWithScriptedResponses(broker, RequestStream.Kind.PRODUCE);
         CompletableFuture<ProduceResponse> stuck = produces.send(request(1), Duration.ofMillis(500));
         CompletableFuture<ProduceResponse> second = produces.send(request(2), LONG);
         CompletableFuture<ProduceResponse> third = produces.send(request(3), LONG);
         broker.join().onNext(produced(2));
         second.join();
-        assertThat(failureOf(stuck).reason()).isEqualTo(FailureReason.NO_RESPONSE);
+        assertThat(failureOf(stuck).errorCode()).isEqualTo(ErrorCode.NO_RESPONSE);
         assertThat(produces.hasEnded()).isFalse();
         broker.join().onNext(produced(3));
         third.join();
@@ -408,7 +408,7 @@ class RequestStreamTest {
     @Test
     void fetchTimeoutIsExtendedWhileOtherResponsesArrive() {
         CompletableFuture<StreamObserver<FetchStreamResponse>> broker = new CompletableFuture<>();
-        var fetches = answeredBy(broker, RequestStream.Kind.FETCH);
+        var fetches = streamWithScriptedResponses(broker, RequestStream.Kind.FETCH);
         CompletableFuture<FetchResponse> first = fetches.send(FetchRequest.getDefaultInstance(), LONG);
         broker.join().onNext(fetched(1));
         assertThat(first).isCompleted();
@@ -431,8 +431,8 @@ class RequestStreamTest {
                 .build();
     }
 
-    private void answer(ProduceStreamRequest request, long baseOffset) {
-        answers.join()
+    private void respond(ProduceStreamRequest request, long baseOffset) {
+        responses.join()
                 .onNext(ProduceStreamResponse.newBuilder()
                         .setCorrelationId(request.getCorrelationId())
                         .setResponse(ProduceResponse.newBuilder().setBaseOffset(baseOffset))

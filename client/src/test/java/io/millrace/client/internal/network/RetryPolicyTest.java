@@ -3,7 +3,7 @@ package io.millrace.client.internal.network;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.client.common.FailureReason;
+import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
 import java.time.Duration;
@@ -34,29 +34,29 @@ class RetryPolicyTest {
 
     @Test
     void onlyIdempotentRequestsAreRetriedAfterAnUnknownOutcome() {
-        assertThat(delay(FailureReason.CONNECTION_LOST, 1, true)).isPresent();
-        assertThat(delay(FailureReason.CONNECTION_LOST, 1, false)).isEmpty();
-        assertThat(delay(FailureReason.NO_LEADER, 1, false)).isPresent();
-        assertThat(delay(FailureReason.NOT_ENOUGH_REPLICAS, 1, false)).isPresent();
+        assertThat(delay(ErrorCode.CONNECTION_LOST, 1, true)).isPresent();
+        assertThat(delay(ErrorCode.CONNECTION_LOST, 1, false)).isEmpty();
+        assertThat(delay(ErrorCode.NO_LEADER, 1, false)).isPresent();
+        assertThat(delay(ErrorCode.NOT_ENOUGH_REPLICAS, 1, false)).isPresent();
     }
 
     @Test
     void permanentErrorsAreNotRetried() {
-        assertThat(delay(FailureReason.CORRUPT_BATCH, 1, true)).isEmpty();
-        assertThat(delay(FailureReason.INTERNAL_ERROR, 1, true)).isEmpty();
+        assertThat(delay(ErrorCode.CORRUPT_BATCH, 1, true)).isEmpty();
+        assertThat(delay(ErrorCode.INTERNAL_ERROR, 1, true)).isEmpty();
     }
 
     @Test
     void replicaFailureIsRetriedWhileTimeRemains() {
-        assertThat(delay(FailureReason.REPLICA_FAILED, 1, true)).isPresent();
+        assertThat(delay(ErrorCode.REPLICA_FAILED, 1, true)).isPresent();
     }
 
     @Test
     void unknownTopicIsTriedThreeTimes() {
-        assertThat(delay(FailureReason.UNKNOWN_TOPIC, 2, true)).isPresent();
-        assertThat(delay(FailureReason.UNKNOWN_TOPIC, 3, true)).isEmpty();
+        assertThat(delay(ErrorCode.UNKNOWN_TOPIC, 2, true)).isPresent();
+        assertThat(delay(ErrorCode.UNKNOWN_TOPIC, 3, true)).isEmpty();
         assertThat(RetryRules.delayBeforeRetry(WITHOUT_JITTER,
-                        new MillraceException(FailureReason.UNKNOWN_TOPIC, "x", Map.of()),
+                        new MillraceException(ErrorCode.UNKNOWN_TOPIC, "x", Map.of()),
                         9,
                         1,
                         false,
@@ -70,7 +70,7 @@ class RetryPolicyTest {
     @Test
     void noRetryIfTheDelayExceedsTheRemainingTime() {
         MillraceException overloaded =
-                new MillraceException(FailureReason.OVERLOADED, "full", Map.of(), false, Duration.ofSeconds(5), null);
+                new MillraceException(ErrorCode.OVERLOADED, "full", Map.of(), false, Duration.ofSeconds(5), null);
         assertThat(RetryRules.delayBeforeRetry(WITHOUT_JITTER, overloaded, 1, 1, false, true, Duration.ofSeconds(6), new Random()))
                 .contains(Duration.ofSeconds(5));
         assertThat(RetryRules.delayBeforeRetry(WITHOUT_JITTER, overloaded, 1, 1, false, true, Duration.ofSeconds(4), new Random()))
@@ -87,7 +87,7 @@ class RetryPolicyTest {
                 .isInstanceOf(IllegalArgumentException.class);
     }
 
-    private static Optional<Duration> delay(FailureReason reason, int failures, boolean repeatable) {
+    private static Optional<Duration> delay(ErrorCode reason, int failures, boolean repeatable) {
         return RetryRules.delayBeforeRetry(WITHOUT_JITTER,
                 new MillraceException(reason, "x", Map.of()),
                 failures,

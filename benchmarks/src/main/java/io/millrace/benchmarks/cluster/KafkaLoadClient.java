@@ -1,0 +1,156 @@
+package io.millrace.benchmarks.cluster;
+
+import io.millrace.cli.load.LoadGenerator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
+import org.apache.kafka.clients.CommonClientConfigs;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.consumer.ConsumerConfig;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerConfig;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+
+/** The Kafka client, with {@code acks=all} and idempotence. */
+final class KafkaLoadClient implements LoadClient {
+    private final String bootstrap;
+    private final boolean flushed;
+    private final Admin admin;
+
+    /**
+     * Creates a client.
+     *
+     * @param flushed whether each append is flushed to disk before it is acknowledged
+     */
+    KafkaLoadClient(String bootstrap, boolean flushed) {
+        this.bootstrap = bootstrap;
+        this.flushed = flushed;
+        this.admin = Admin.create(Map.of(CommonClientConfigs.BOOTSTRAP_SERVERS_CONFIG, bootstrap));
+    }
+
+    @Override
+    public void createTopic(String topic, int partitions) throws Exception {
+        Map<String, String> configuration = new HashMap<>();
+        configuration.put("min.insync.replicas", "2");
+        configuration.put("file.delete.delay.ms", "0");
+        if (flushed) {
+            configuration.put("flush.messages", "1");
+        }
+        admin.createTopics(List.of(new NewTopic(topic, partitions, (short) 3).configs(configuration)))
+                .all()
+                .get();
+        awaitLeaders(topic, partitions);
+    }
+
+    /**
+     * Waits until each partition accepts a record. A broker that is just becoming leader rejects the first of several
+     * batches in flight and accepts the second. It then rejects the first (OutOfOrderSequenceException) until that
+     * expires two minutes later. Observed with Kafka 4.2.2.
+     */
+    private void awaitLeaders(String topic, int partitions) throws Exception {
+        try (KafkaProducer<byte[], byte[]> producer = producer(0)) {
+            for (int partition = 0; partition < partitions; partition++) {
+                producer.send(new ProducerRecord<>(topic, partition, null, new byte[0]))
+                        .get();
+            }
+        }
+    }
+
+    @Override
+    public void deleteTopic(String topic) throws Exception {
+        admin.deleteTopics(List.of(topic)).all().get();
+    }
+
+    private KafkaProducer<byte[], byte[]> producer(int lingerMillis) {
+        Map<String, Object> settings = Map.of(
+                ProducerConfig.BOOTSTRAP_SERVERS_CONFIG,
+                bootstrap,
+                ProducerConfig.ACKS_CONFIG,
+                "all",
+                ProducerConfig.ENABLE_IDEMPOTENCE_CONFIG,
+                true,
+                ProducerConfig.LINGER_MS_CONFIG,
+                lingerMillis,
+                ProducerConfig.BATCH_SIZE_CONFIG,
+                BATCH_BYTES_MAX,
+                ProducerConfig.BUFFER_MEMORY_CONFIG,
+                (long) BUFFER_BYTES);
+        return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+    }
+
+    @Override
+    public Sender sender(String topic, int partitions, List<byte[]> values, boolean linger) {
+        KafkaProducer<byte[], byte[]> producer = producer(linger ? LINGER_MILLIS : 0);
+        return new Sender() {
+            @Override
+            @SuppressWarnings("FutureReturnValueIgnored") // the callback gets the same result
+            public void send(long number, LoadGenerator.Acknowledgement acknowledgement) {
+                byte[] value = values.get((int) (number % values.size()));
+                Integer partition = linger ? null : (int) (number % partitions);
+                producer.send(
+                        new ProducerRecord<>(topic, partition, null, value),
+                        (metadata, failure) -> acknowledgement.completed(failure));
+            }
+
+            @Override
+            public void flush() {
+                producer.flush();
+            }
+
+            @Override
+            public void close() {
+                producer.close();
+            }
+        };
+    }
+
+    @Override
+    public Receiver receive(String topic, int partitions, IntConsumer handler) {
+        KafkaConsumer<byte[], byte[]> consumer = consumer(Map.of());
+        List<TopicPartition> all = IntStream.range(0, partitions)
+                .mapToObj(partition -> new TopicPartition(topic, partition))
+                .toList();
+        consumer.assign(all);
+        consumer.seekToBeginning(all);
+        return new PollingThread(
+                consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.value().length)));
+    }
+
+    /** Uses the protocol of KIP-848, in which the broker assigns partitions and only those that move are revoked. */
+    @Override
+    public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
+        KafkaConsumer<byte[], byte[]> consumer = consumer(Map.of(
+                ConsumerConfig.GROUP_ID_CONFIG,
+                group,
+                ConsumerConfig.GROUP_PROTOCOL_CONFIG,
+                "consumer",
+                ConsumerConfig.AUTO_OFFSET_RESET_CONFIG,
+                "earliest"));
+        consumer.subscribe(List.of(topic));
+        return new PollingThread(consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.partition())));
+    }
+
+    /**
+     * Creates a consumer.
+     *
+     * @param more settings in addition to the common ones
+     */
+    private KafkaConsumer<byte[], byte[]> consumer(Map<String, Object> more) {
+        Map<String, Object> settings = new HashMap<>(more);
+        settings.put(ConsumerConfig.BOOTSTRAP_SERVERS_CONFIG, bootstrap);
+        settings.put(ConsumerConfig.MAX_POLL_RECORDS_CONFIG, POLL_RECORDS_MAX);
+        return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    }
+
+    @Override
+    public void close() {
+        admin.close();
+    }
+}

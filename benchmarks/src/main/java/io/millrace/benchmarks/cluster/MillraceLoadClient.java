@@ -1,0 +1,101 @@
+package io.millrace.benchmarks.cluster;
+
+import io.millrace.cli.load.LoadGenerator;
+import io.millrace.client.MillraceClient;
+import io.millrace.client.consumer.Consumer;
+import io.millrace.client.consumer.ConsumerSettings;
+import io.millrace.client.producer.Producer;
+import io.millrace.client.producer.ProducerRecord;
+import io.millrace.client.producer.ProducerSettings;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.Idempotence;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.IntConsumer;
+
+/**
+ * The Millrace client. Its producer is idempotent and, like Kafka's, has as many batches in flight as idempotence
+ * allows. That is as many bytes as with the default settings.
+ */
+final class MillraceLoadClient implements LoadClient {
+    private final Map<String, String> topicSettings;
+    private final MillraceClient client;
+
+    /**
+     * Creates a client.
+     *
+     * @param flushed whether records are flushed to disk before they are acknowledged
+     */
+    MillraceLoadClient(String bootstrap, boolean flushed) {
+        topicSettings = flushed ? Map.of() : Map.of("flush.policy", "os");
+        client = MillraceClient.builder()
+                .bootstrap(bootstrap)
+                .timeout(Duration.ofSeconds(60))
+                .build();
+    }
+
+    @Override
+    public void createTopic(String topic, int partitions) {
+        client.admin().createTopic(topic, partitions, 3, topicSettings);
+    }
+
+    @Override
+    public void deleteTopic(String topic) {
+        client.admin().deleteTopic(topic);
+    }
+
+    @Override
+    public Sender sender(String topic, int partitions, List<byte[]> values, boolean linger) {
+        Producer producer = client.newProducer(ProducerSettings.DEFAULT
+                .withBatchBytesMax(BATCH_BYTES_MAX)
+                .withMaxInFlight(Idempotence.RETAINED_BATCHES)
+                .withBufferBytesMax(BUFFER_BYTES)
+                .withLinger(Duration.ofMillis(linger ? LINGER_MILLIS : 0)));
+        List<Bytes> bytes = values.stream().map(Bytes::wrap).toList();
+        return new Sender() {
+            @Override
+            public void send(long number, LoadGenerator.Acknowledgement acknowledgement) {
+                Bytes value = bytes.get((int) (number % bytes.size()));
+                ProducerRecord record = ProducerRecord.of(topic, value);
+                producer.send(
+                        linger ? record : record.withPartition((int) (number % partitions)),
+                        (position, failure) -> acknowledgement.completed(failure));
+            }
+
+            @Override
+            public void flush() {
+                producer.flush();
+            }
+
+            @Override
+            public void close() {
+                producer.close();
+            }
+        };
+    }
+
+    @Override
+    public Receiver receive(String topic, int partitions, IntConsumer handler) {
+        Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withPollRecordsMax(POLL_RECORDS_MAX));
+        consumer.assign(consumer.partitionsOf(topic));
+        return new PollingThread(consumer, wait -> consumer.poll(wait)
+                .forEach(record ->
+                        handler.accept(Objects.requireNonNull(record.value()).size())));
+    }
+
+    @Override
+    public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
+        Consumer consumer = client.newConsumer(
+                ConsumerSettings.DEFAULT.withPollRecordsMax(POLL_RECORDS_MAX).withGroup(group));
+        consumer.subscribe(List.of(topic));
+        return new PollingThread(consumer, wait -> consumer.poll(wait)
+                .forEach(record -> handler.accept(record.topicPartition().partition())));
+    }
+
+    @Override
+    public void close() {
+        client.close();
+    }
+}

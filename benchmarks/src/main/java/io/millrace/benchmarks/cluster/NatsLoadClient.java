@@ -1,0 +1,129 @@
+package io.millrace.benchmarks.cluster;
+
+import io.millrace.cli.load.LoadGenerator;
+import io.nats.client.Connection;
+import io.nats.client.Dispatcher;
+import io.nats.client.JetStream;
+import io.nats.client.Nats;
+import io.nats.client.Options;
+import io.nats.client.PushSubscribeOptions;
+import io.nats.client.api.StorageType;
+import io.nats.client.api.StreamConfiguration;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Semaphore;
+import java.util.function.IntConsumer;
+import java.util.stream.IntStream;
+
+/**
+ * The NATS JetStream client. JetStream has no partitions, so each partition is a separate stream. It has no batches
+ * either. Its documentation recommends asynchronous publishing with a limit on unacknowledged messages.
+ */
+final class NatsLoadClient implements LoadClient {
+    /** The maximum number of unacknowledged records. */
+    private static final int PENDING_MAX = 4_096;
+
+    private final Connection connection;
+
+    NatsLoadClient(String bootstrap) throws Exception {
+        connection = Nats.connect(Options.builder()
+                .servers(bootstrap.split(",", -1))
+                .connectionTimeout(Duration.ofSeconds(30))
+                .maxReconnects(-1)
+                .build());
+    }
+
+    @Override
+    public void createTopic(String topic, int partitions) throws Exception {
+        for (int partition = 0; partition < partitions; partition++) {
+            connection
+                    .jetStreamManagement()
+                    .addStream(StreamConfiguration.builder()
+                            .name(stream(topic, partition))
+                            .subjects(stream(topic, partition))
+                            .storageType(StorageType.File)
+                            .replicas(3)
+                            .build());
+        }
+    }
+
+    @Override
+    public void deleteTopic(String topic) throws Exception {
+        for (String name : connection.jetStreamManagement().getStreamNames()) {
+            if (name.startsWith(topic + "-")) {
+                connection.jetStreamManagement().deleteStream(name);
+            }
+        }
+    }
+
+    private static String stream(String topic, int partition) {
+        return topic + "-" + partition;
+    }
+
+    @Override
+    public Sender sender(String topic, int partitions, List<byte[]> values, boolean linger) throws Exception {
+        JetStream stream = connection.jetStream();
+        List<String> subjects = IntStream.range(0, partitions)
+                .mapToObj(partition -> stream(topic, partition))
+                .toList();
+        Semaphore permits = new Semaphore(PENDING_MAX);
+        return new Sender() {
+            @Override
+            @SuppressWarnings("FutureReturnValueIgnored") // the callback reports the result
+            public void send(long number, LoadGenerator.Acknowledgement acknowledgement) {
+                permits.acquireUninterruptibly();
+                stream.publishAsync(subjects.get((int) (number % subjects.size())), values.get((int)
+                                (number % values.size())))
+                        .whenComplete((ack, failure) -> {
+                            permits.release();
+                            acknowledgement.completed(failure);
+                        });
+            }
+
+            @Override
+            public void flush() {
+                permits.acquireUninterruptibly(PENDING_MAX);
+                permits.release(PENDING_MAX);
+            }
+
+            @Override
+            public void close() {
+                flush();
+            }
+        };
+    }
+
+    /**
+     * Uses an ordered consumer for each stream. The server pushes messages, and the client requests missing ones again.
+     */
+    @Override
+    public Receiver receive(String topic, int partitions, IntConsumer handler) throws Exception {
+        JetStream streams = connection.jetStream();
+        Dispatcher dispatcher = connection.createDispatcher();
+        PushSubscribeOptions ordered =
+                PushSubscribeOptions.builder().ordered(true).build();
+        for (int partition = 0; partition < partitions; partition++) {
+            streams.subscribe(
+                    stream(topic, partition),
+                    dispatcher,
+                    message -> handler.accept(message.getData().length),
+                    false,
+                    ordered);
+        }
+        return () -> connection.closeDispatcher(dispatcher);
+    }
+
+    @Override
+    public Receiver receiveInGroup(String topic, String group, IntConsumer handler) {
+        throw new UnsupportedOperationException("JetStream has no consumer groups");
+    }
+
+    @Override
+    public void close() {
+        try {
+            connection.close();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,143 @@
+package io.millrace.benchmarks.cluster;
+
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * A benchmark scenario. Every system runs them in this order. Latency comes first, because the disk stays busy for a
+ * while after gigabytes have been written and deleted.
+ */
+enum Scenario {
+    LATENCY("latency", Kind.LATENCY, 1_024, 1),
+    BATCH("batch", Kind.BATCH, 1_024, 1),
+    KIB_1P("1KiB-1p", Kind.THROUGHPUT, 1_024, 1),
+    KIB_12P("1KiB-12p", Kind.THROUGHPUT, 1_024, 12),
+    SMALL_1P("100B-1p", Kind.THROUGHPUT, 100, 1),
+    SMALL_12P("100B-12p", Kind.THROUGHPUT, 100, 12),
+    READ_1P("read-1p", Kind.READ, 1_024, 1),
+    READ_12P("read-12p", Kind.READ, 1_024, 12),
+    FAN_OUT("fan-out", Kind.FAN_OUT, 1_024, 1),
+    DELIVERY("delivery", Kind.DELIVERY, 1_024, 1),
+    REBALANCE("rebalance", Kind.REBALANCE, 1_024, 12);
+
+    /** A group of scenarios that is selected on the command line. */
+    enum Workload {
+        WRITES,
+        READS;
+
+        List<Scenario> scenarios() {
+            return Stream.of(Scenario.values())
+                    .filter(scenario -> scenario.kind.work == this)
+                    .toList();
+        }
+
+        /** Returns the default systems. Reads do not depend on flushing, so they use only one variant of each. */
+        List<SystemUnderTest> systems() {
+            return Stream.of(SystemUnderTest.values())
+                    .filter(system -> this == WRITES || system.isDefault())
+                    .toList();
+        }
+    }
+
+    /** The type of a scenario, which determines its metrics. */
+    enum Kind {
+        /** Maximum throughput with lingering batches: the acknowledged rate and its cost. */
+        THROUGHPUT(Workload.WRITES),
+        /** {@value Driver#PACED_PER_SECOND} evenly paced records per second, without linger. */
+        LATENCY(Workload.WRITES),
+        /** 10, 100 and 1,000 records, sent once one at a time and once as a batch. */
+        BATCH(Workload.WRITES),
+        /**
+         * One consumer without a group reads a whole topic, once from the servers' page cache ("warm") and once after
+         * the cache was dropped ("cold").
+         */
+        READ(Workload.READS),
+        /** {@value ReadScenarios#CONSUMERS} concurrent consumers each read a whole topic that is a tenth of that size. */
+        FAN_OUT(Workload.READS),
+        /** {@value Driver#PACED_PER_SECOND} evenly paced records per second, with a consumer waiting for them. */
+        DELIVERY(Workload.READS),
+        /**
+         * {@value Driver#PACED_PER_SECOND} records per second, round-robin to all partitions. A group starts with three
+         * members, two more join, and then two leave.
+         */
+        REBALANCE(Workload.READS);
+
+        final Workload work;
+
+        Kind(Workload work) {
+            this.work = work;
+        }
+
+        /** Returns whether the system supports this scenario. JetStream has neither partitions nor consumer groups. */
+        boolean supports(SystemUnderTest system) {
+            return this != REBALANCE || (system != SystemUnderTest.NATS && system != SystemUnderTest.NATS_FLUSHED);
+        }
+
+        boolean isPaced() {
+            return this == LATENCY || this == DELIVERY;
+        }
+
+        List<Metric> metrics() {
+            return switch (this) {
+                case THROUGHPUT ->
+                    List.of(
+                            Metric.RECORDS_PER_SECOND,
+                            Metric.SERVER_CPU,
+                            Metric.CLIENT_CPU,
+                            Metric.SERVER_RSS,
+                            Metric.SERVER_RSS_PER_RECORDS);
+                case LATENCY -> List.of(Metric.P50, Metric.P99, Metric.P999, Metric.SERVER_CPU);
+                case READ ->
+                    List.of(
+                            Metric.READ_WARM,
+                            Metric.READ_COLD,
+                            Metric.FROM_DISK,
+                            Metric.SERVER_CPU,
+                            Metric.CLIENT_CPU,
+                            Metric.SERVER_RSS);
+                case FAN_OUT -> List.of(Metric.READ_BY_ALL, Metric.SERVER_CPU, Metric.CLIENT_CPU);
+                case DELIVERY ->
+                    List.of(Metric.HANDLED_P50, Metric.HANDLED_P99, Metric.HANDLED_P999, Metric.SERVER_CPU);
+                case REBALANCE ->
+                    List.of(
+                            Metric.PAUSE_KEPT,
+                            Metric.PAUSE_MOVED,
+                            Metric.PAUSE_QUIET,
+                            Metric.UNTIL_MOVED,
+                            Metric.MOVED);
+                case BATCH ->
+                    List.of(
+                            Metric.SINGLE_10,
+                            Metric.BATCH_10,
+                            Metric.SINGLE_100,
+                            Metric.BATCH_100,
+                            Metric.SINGLE_1000,
+                            Metric.BATCH_1000);
+            };
+        }
+    }
+
+    final String label;
+    final Kind kind;
+    final int recordBytes;
+    final int partitions;
+
+    Scenario(String label, Kind kind, int recordBytes, int partitions) {
+        this.label = label;
+        this.kind = kind;
+        this.recordBytes = recordBytes;
+        this.partitions = partitions;
+    }
+
+    /** Returns whether running this scenario warms up the code paths of the other one. */
+    boolean warmsUp(Scenario other) {
+        boolean isAlike = kind.work == other.kind.work && recordBytes == other.recordBytes;
+        boolean hasSingleRecords = other.kind.isPaced() || other.kind == Kind.BATCH || other.kind == Kind.REBALANCE;
+        return isAlike && (!kind.isPaced() || hasSingleRecords);
+    }
+
+    @Override
+    public String toString() {
+        return label;
+    }
+}

@@ -1,0 +1,46 @@
+package io.millrace.benchmarks.cluster;
+
+/** The systems that can be benchmarked. */
+enum SystemUnderTest {
+    MILLRACE(
+            "millrace",
+            ClusterKind.MILLRACE,
+            "as its quickstart sets it up; fsync on a majority before it acknowledges"),
+    MILLRACE_UNFLUSHED(
+            "millrace-unflushed",
+            ClusterKind.MILLRACE,
+            "the same with flush.policy=os: flushing is left to the operating system"),
+    KAFKA("kafka", ClusterKind.KAFKA, "acks=all, idempotent; flushing is left to the operating system"),
+    KAFKA_FLUSHED("kafka-flushed", ClusterKind.KAFKA, "the same with flush.messages=1: fsync after each append"),
+    NATS("nats", ClusterKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes"),
+    NATS_FLUSHED(
+            "nats-flushed", ClusterKind.NATS_FLUSHED, "the same with sync_interval: always: fsync after each write");
+
+    /** The servers that a system uses. Two systems may share the same servers with different settings. */
+    enum ClusterKind {
+        MILLRACE,
+        KAFKA,
+        NATS,
+        NATS_FLUSHED
+    }
+
+    final String label;
+    final ClusterKind servers;
+    final String durability;
+
+    SystemUnderTest(String label, ClusterKind servers, String durability) {
+        this.label = label;
+        this.servers = servers;
+        this.durability = durability;
+    }
+
+    /** Returns whether this is the system's default flush configuration. */
+    boolean isDefault() {
+        return this != MILLRACE_UNFLUSHED && this != KAFKA_FLUSHED && this != NATS_FLUSHED;
+    }
+
+    @Override
+    public String toString() {
+        return label;
+    }
+}

@@ -1,0 +1,116 @@
+package io.millrace.broker.cluster;
+
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.cluster.ClusterEvent;
+import akka.cluster.Member;
+import akka.cluster.typed.Cluster;
+import akka.cluster.typed.Subscribe;
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigFactory;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.storage.StartupException;
+import io.millrace.partition.raft.transport.PeerConnections;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+
+/**
+ * The setup of this broker's {@link PeerConnections}, which it keeps in line with the cluster's members. Each member
+ * publishes its replication port as the role {@code replication-<port>}, so the others learn the port together with the
+ * membership.
+ */
+public final class ReplicationNetwork {
+    private static final String ROLE_PREFIX = "replication-";
+    private static final String ROLES = "akka.cluster.roles";
+    private static final String OUTBOUND_HOST = "akka.remote.artery.advanced.tcp.outbound-client-hostname";
+    /** The send queue limit per peer. Beyond it the peer is down or far behind, and Raft will resend. */
+    private static final long QUEUE_BYTES_MAX = 64L << 20;
+    /**
+     * The frame size limit. An entry is sent in one frame, and is normally no larger than a request. After
+     * deduplication, however, the remaining records may grow to their decompressed size.
+     */
+    private static final int FRAME_BYTES_MAX = 80 << 20;
+
+    private ReplicationNetwork() {}
+
+    /**
+     * Binds the replication port.
+     *
+     * @throws StartupException if the port is unavailable
+     */
+    public static PeerConnections open(
+            BrokerSettings settings, Supplier<String> clusterId, Predicate<SocketChannel> admission) {
+        BrokerSettings.Cluster cluster = settings.cluster();
+        InetSocketAddress listen = new InetSocketAddress(cluster.bind().host(), cluster.bindReplicationPort());
+        String outboundHost = settings.akka().getString(OUTBOUND_HOST);
+        try {
+            PeerConnections connections = PeerConnections.open(new PeerConnections.Settings(
+                    listen,
+                    Optional.of(outboundHost).filter(host -> !host.isEmpty()),
+                    cluster.name() + "@" + cluster.address(),
+                    clusterId,
+                    FRAME_BYTES_MAX,
+                    QUEUE_BYTES_MAX,
+                    admission));
+            if (cluster.bindReplicationPort() == 0 && settings.needsPort(connections.port())) {
+                try (connections) { // hold this port until another one is bound
+                    return open(settings, clusterId, admission);
+                }
+            }
+            return connections;
+        } catch (IOException e) {
+            throw new StartupException(
+                    "millrace.cluster.replication-port: cannot listen on " + listen + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Returns the actor system's configuration with the role that publishes the replication port. */
+    public static Config withRole(BrokerSettings settings, PeerConnections connections) {
+        int port = settings.cluster().replicationPort();
+        List<String> roles = new ArrayList<>(settings.akka().getStringList(ROLES));
+        roles.add(ROLE_PREFIX + (port == 0 ? connections.port() : port));
+        return ConfigFactory.parseMap(Map.of(ROLES, roles)).withFallback(settings.akka());
+    }
+
+    /** Returns an actor that connects to each member when it is Up, and disconnects when it is removed. */
+    public static Behavior<ClusterEvent.ClusterDomainEvent> membershipListener(PeerConnections connections) {
+        return Behaviors.setup(context -> {
+            Cluster cluster = Cluster.get(context.getSystem());
+            cluster.subscriptions().tell(Subscribe.create(context.getSelf(), ClusterEvent.ClusterDomainEvent.class));
+            return Behaviors.receive(ClusterEvent.ClusterDomainEvent.class)
+                    .onMessage(ClusterEvent.MemberUp.class, up -> {
+                        Member member = up.member();
+                        if (!member.uniqueAddress().equals(cluster.selfMember().uniqueAddress())) {
+                            portOf(member)
+                                    .ifPresent(port -> connections.addPeer(
+                                            member.address().hostPort(),
+                                            InetSocketAddress.createUnresolved(
+                                                    member.address().getHost().orElseThrow(), port)));
+                        }
+                        return Behaviors.same();
+                    })
+                    .onMessage(ClusterEvent.MemberRemoved.class, removed -> {
+                        connections.removePeer(removed.member().address().hostPort());
+                        return Behaviors.same();
+                    })
+                    .onAnyMessage(other -> Behaviors.same())
+                    .build();
+        });
+    }
+
+    /** Returns a member's replication port, or empty if its version has none. */
+    private static OptionalInt portOf(Member member) {
+        return member.getRoles().stream()
+                .filter(role -> role.matches(ROLE_PREFIX + "[0-9]{1,5}"))
+                .mapToInt(role -> Integer.parseInt(role.substring(ROLE_PREFIX.length())))
+                .findFirst();
+    }
+}

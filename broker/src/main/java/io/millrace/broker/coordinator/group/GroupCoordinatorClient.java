@@ -1,0 +1,430 @@
+package io.millrace.broker.coordinator.group;
+
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.ApiException;
+import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.coordinator.group.state.GroupCommand;
+import io.millrace.broker.coordinator.group.state.GroupStateMachine;
+import io.millrace.broker.coordinator.group.state.GroupReply;
+import io.millrace.broker.coordinator.group.state.GroupTable;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.TopicName;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+
+/** A client that routes requests to the group coordinators on any broker. Thread-safe. */
+public final class GroupCoordinatorClient {
+    /**
+     * Never change this. A group's coordinator is determined by the partition count that the topic was created with.
+     */
+    private static final int PARTITIONS = 8;
+
+    private static final int REPLICATION_FACTOR = 3;
+
+    private final Supplier<ClusterMetadata> metadata;
+    private final PartitionGateway gateway;
+    private final ControllerClient controllerClient;
+    private final GroupStateMachine.Limits limits;
+
+    /**
+     * Creates a client.
+     *
+     * @param metadata supplies the cluster metadata, and throws if this broker has not loaded it yet
+     */
+    public GroupCoordinatorClient(
+            Supplier<ClusterMetadata> metadata,
+            PartitionGateway gateway,
+            ControllerClient controllerClient,
+            GroupStateMachine.Limits limits) {
+        this.metadata = metadata;
+        this.gateway = gateway;
+        this.controllerClient = controllerClient;
+        this.limits = limits;
+    }
+
+    /** The groups of one coordinator. */
+    public record CoordinatorGroups(int partition, List<GroupReply.Summary> groups) {}
+
+    /** Sends a command to the group's coordinator. Returns the response, or fails with an {@link ApiException}. */
+    public <T extends GroupReply> CompletionStage<T> ask(
+            String group, GroupCommand command, Class<T> responseType, long timeoutMillis) {
+        return ask(group, command, responseType, 0, timeoutMillis);
+    }
+
+    /**
+     * Sends a command whose response the coordinator may delay.
+     *
+     * @param maxWaitMillis the maximum delay
+     */
+    public <T extends GroupReply> CompletionStage<T> ask(
+            String group, GroupCommand command, Class<T> responseType, long maxWaitMillis, long timeoutMillis) {
+        long deadline = gateway.nowMillis() + timeoutMillis;
+        return topic(command, timeoutMillis)
+                .thenCompose(existing -> existing.isPresent()
+                        ? send(existing.get(), coordinatorOf(group, existing.get()), command, maxWaitMillis, deadline)
+                        : CompletableFuture.completedFuture(decideWithoutGroups(command).reply()))
+                .thenApply(reply -> unwrapReply(reply, responseType));
+    }
+
+    public CompletionStage<List<CoordinatorGroups>> list(long timeoutMillis) {
+        return list(partition -> true, timeoutMillis);
+    }
+
+    /**
+     * Lists the groups of some coordinators.
+     *
+     * @param coordinators selects the partitions of {@code __groups} to query
+     */
+    CompletionStage<List<CoordinatorGroups>> list(Predicate<PartitionKey> coordinators, long timeoutMillis) {
+        CompletionStage<List<CoordinatorGroups>> all = CompletableFuture.completedFuture(new ArrayList<>());
+        TopicMetadata topic = metadata.get().topic(TopicName.GROUPS).orElse(null);
+        if (topic == null) {
+            return all;
+        }
+        long deadline = gateway.nowMillis() + timeoutMillis;
+        Map<Integer, CompletionStage<GroupReply>> requests = new TreeMap<>();
+        for (int i = 0; i < topic.partitionCount(); i++) {
+            if (coordinators.test(new PartitionKey(topic.id(), i))) {
+                requests.put(i, send(topic, i, new GroupCommand.ListGroups(), 0, deadline));
+            }
+        }
+        for (Map.Entry<Integer, CompletionStage<GroupReply>> each : requests.entrySet()) {
+            int partition = each.getKey();
+            all = all.thenCombine(each.getValue(), (list, reply) -> {
+                list.add(new CoordinatorGroups(
+                        partition, unwrapReply(reply, GroupReply.Listed.class).groups()));
+                return list;
+            });
+        }
+        return all;
+    }
+
+    /** Returns the group's partition of {@code __groups}, or -1 if this broker does not know the topic yet. */
+    public int coordinatorPartition(String group) {
+        return metadata.get()
+                .topic(TopicName.GROUPS)
+                .map(topic -> coordinatorOf(group, topic))
+                .orElse(-1);
+    }
+
+    private static int coordinatorOf(String group, TopicMetadata topic) {
+        return KeyPartitioner.forKey(Bytes.wrap(group.getBytes(StandardCharsets.UTF_8)), topic.partitionCount());
+    }
+
+    private static <T extends GroupReply> T unwrapReply(GroupReply reply, Class<T> responseType) {
+        if (reply instanceof GroupReply.Rejected refused) {
+            throw refused.failure().asException();
+        }
+        return responseType.cast(reply);
+    }
+
+    private CompletionStage<GroupReply> send(
+            TopicMetadata topic, int partition, GroupCommand command, long maxWaitMillis, long deadlineMillis) {
+        long now = gateway.nowMillis();
+        // End the wait before the deadline, so that the client gets an unchanged assignment instead of a timeout.
+        long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
+        PartitionRequest request =
+                new PartitionRequest.Coordinate(GroupJson.encode(command), now + wait, isRepeatable(command), isChange(command));
+        return gateway.send(new PartitionTarget(topic.name(), topic.id(), partition), request, deadlineMillis)
+                .response()
+                .handle((reply, thrown) -> {
+                    if (thrown != null) {
+                        throw toCoordinatorError(thrown);
+                    }
+                    return GroupJson.decodeReply(((PartitionReply.Coordinated) reply).response());
+                });
+    }
+
+    private static boolean isRepeatable(GroupCommand command) {
+        return !(command instanceof GroupCommand.Delete)
+                && !(command instanceof GroupCommand.Commit commit && commit.allowBack());
+    }
+
+    private static boolean isChange(GroupCommand command) {
+        return !(command instanceof GroupCommand.FetchOffsets
+                || command instanceof GroupCommand.ListGroups
+                || command instanceof GroupCommand.Describe);
+    }
+
+    private static RuntimeException toCoordinatorError(Throwable thrown) {
+        Throwable cause = ApiException.unwrap(thrown);
+        if (cause instanceof ApiException known) {
+            if (known.error() instanceof ApiError.NoLeader) {
+                return new ApiError.CoordinatorUnavailable("the group's coordinator could not be reached in time")
+                        .asException();
+            } else if (known.error() instanceof ApiError.ReplicaFailed failed) {
+                return new ApiError.CoordinatorUnavailable(failed.problem()).asException();
+            }
+            return known;
+        }
+        return new IllegalStateException(cause);
+    }
+
+    /** Returns the decision of a coordinator without groups, which is correct while the groups topic does not exist. */
+    private GroupStateMachine.Decision decideWithoutGroups(GroupCommand command) {
+        return new GroupStateMachine(new GroupTable(), AssignorRegistry.builtIn(), limits, 0).handle(command, 0);
+    }
+
+    private CompletionStage<Optional<TopicMetadata>> topic(GroupCommand command, long timeoutMillis) {
+        ClusterMetadata known = metadata.get();
+        Optional<TopicMetadata> existing = known.topic(TopicName.GROUPS);
+        boolean createsGroup = command instanceof GroupCommand.Commit
+                || (command instanceof GroupCommand.Heartbeat heartbeat && heartbeat.epoch() == 0);
+        if (existing.isPresent() || !createsGroup) {
+            return CompletableFuture.completedFuture(existing);
+        }
+        // The controller adds replicas when the cluster grows.
+        int replicas = Math.min(REPLICATION_FACTOR, known.knownBrokers().size());
+        return controllerClient.create(
+                        TopicName.GROUPS,
+                        PARTITIONS,
+                        replicas,
+                        List.of(),
+                        Map.of("retention.ms", "unlimited", "retention.bytes", "unlimited"),
+                        Duration.ofMillis(timeoutMillis))
+                .handle((created, thrown) -> {
+                    // If another request created the topic first, the local metadata may have it by now.
+                    Optional<TopicMetadata> now = thrown == null
+                            ? Optional.of(created)
+                            : metadata.get().topic(TopicName.GROUPS);
+                    if (now.isEmpty() && thrown != null) {
+                        throw creationError(thrown);
+                    }
+                    return now;
+                });
+    }
+
+    private static RuntimeException creationError(Throwable thrown) {
+        Throwable cause = ApiException.unwrap(thrown);
+        return cause instanceof ApiException known
+                ? new ApiError.CoordinatorUnavailable("the groups topic is being created: " + known.error())
+                        .asException()
+                : new IllegalStateException(cause);
+    }
+
+    // Descriptions with log end offsets.
+
+    /**
+     * A partition that a group owns or has committed an offset for.
+     *
+     * @param owner the owning member, or empty if there is none
+     * @param range the readable offsets, or empty if the leader did not respond
+     */
+    public record ConsumedPartition(
+            PartitionKey partition,
+            String topic,
+            Optional<String> owner,
+            Optional<OffsetAndMetadata> committed,
+            Optional<OffsetRange> range) {
+        /**
+         * Returns the number of readable records after the committed offset, or empty if the offset or the range is
+         * unknown.
+         */
+        public Optional<Long> lag() {
+            return range.flatMap(known ->
+                    committed.map(from -> Math.max(0, known.latest() - Math.max(from.offset(), known.earliest()))));
+        }
+    }
+
+    public record OffsetRange(long earliest, long latest) {}
+
+    public record Description(GroupReply.Described group, List<ConsumedPartition> partitions) {}
+
+    /** Describes a group, including its lag. */
+    public CompletionStage<Description> describe(String group, long timeoutMillis, long lookupTimeoutMillis) {
+        return describe(group, timeoutMillis, lookupTimeoutMillis, new ConcurrentHashMap<>());
+    }
+
+    /**
+     * Describes a group, sharing offset lookups with other calls.
+     *
+     * @param ranges the lookups so far; missing ones are added, so that each partition is queried, or times out, only
+     *     once
+     */
+    CompletionStage<Description> describe(
+            String group,
+            long timeoutMillis,
+            long lookupTimeoutMillis,
+            Map<PartitionKey, CompletionStage<Optional<OffsetRange>>> ranges) {
+        return ask(group, new GroupCommand.Describe(group), GroupReply.Described.class, timeoutMillis)
+                .thenCompose(described -> withRanges(
+                        described,
+                        partition -> ranges.computeIfAbsent(
+                                partition.key(), key -> range(partition, Math.min(lookupTimeoutMillis, timeoutMillis)))));
+    }
+
+    private CompletionStage<Optional<OffsetRange>> range(PartitionTarget partition, long lookupTimeoutMillis) {
+        return offsets(partition, OptionalLong.empty(), lookupTimeoutMillis)
+                .handle((found, thrown) -> Optional.ofNullable(found)
+                        .map(known -> new OffsetRange(known.logStartOffset(), known.highWatermark())));
+    }
+
+    private static CompletionStage<Description> withRanges(
+            GroupReply.Described group, Function<PartitionTarget, CompletionStage<Optional<OffsetRange>>> ranges) {
+        Map<PartitionKey, OffsetAndMetadata> committed = new TreeMap<>();
+        group.offsets().forEach(offset -> committed.put(offset.partition(), offset.committed()));
+        Map<PartitionKey, String> owners = new TreeMap<>();
+        group.members().forEach((id, member) -> {
+            member.revoking().forEach(held -> owners.put(held.partition(), id));
+            member.owned().forEach(held -> owners.put(held.partition(), id));
+        });
+        TreeSet<PartitionKey> all = new TreeSet<>(committed.keySet());
+        all.addAll(owners.keySet());
+        CompletionStage<List<ConsumedPartition>> partitions = CompletableFuture.completedFuture(new ArrayList<>());
+        for (PartitionKey key : all) {
+            String topic = group.names().getOrDefault(key.topicId(), "");
+            PartitionTarget target = new PartitionTarget(topic, key.topicId(), key.partition());
+            partitions = partitions.thenCombine(ranges.apply(target), (list, known) -> {
+                list.add(new ConsumedPartition(
+                        key,
+                        topic,
+                        Optional.ofNullable(owners.get(key)),
+                        Optional.ofNullable(committed.get(key)),
+                        known));
+                return list;
+            });
+        }
+        return partitions.thenApply(list -> {
+            list.sort(Comparator.comparing(ConsumedPartition::topic).thenComparing(ConsumedPartition::partition));
+            return new Description(group, list);
+        });
+    }
+
+    CompletionStage<PartitionReply.Offsets> offsets(
+            PartitionTarget partition, OptionalLong timestampMillis, long timeoutMillis) {
+        return gateway.send(
+                        partition,
+                        new PartitionRequest.Offsets(timestampMillis, ReadMode.LEADER),
+                        gateway.nowMillis() + timeoutMillis)
+                .response()
+                .thenApply(PartitionReply.Offsets.class::cast);
+    }
+
+    // Offset resets.
+
+    /**
+     * The target of an offset reset.
+     *
+     * @param timestampMillis the timestamp to look up, or empty if {@code selector} needs none
+     * @param selector picks the new offset from a partition's offsets
+     */
+    public record ResetTarget(OptionalLong timestampMillis, Function<PartitionReply.Offsets, Long> selector) {}
+
+    /**
+     * The reset of one partition.
+     *
+     * @param before the previously committed offset, if any
+     */
+    public record Reset(PartitionTarget partition, Optional<Long> before, long after) {}
+
+    /**
+     * Resets the offsets of a group without members.
+     *
+     * @param chosen maps the partitions that have committed offsets to the partitions to reset
+     */
+    public CompletionStage<List<Reset>> reset(
+            String group,
+            Function<List<PartitionTarget>, List<PartitionTarget>> chosen,
+            ResetTarget to,
+            boolean dryRun,
+            long timeoutMillis) {
+        long deadline = gateway.nowMillis() + timeoutMillis;
+        return ask(group, new GroupCommand.Describe(group), GroupReply.Described.class, timeoutMillis)
+                .handle((described, thrown) -> {
+                    if (thrown == null) {
+                        return Optional.of(described);
+                    } else if (ApiException.unwrap(thrown) instanceof ApiException known
+                            && known.error() instanceof ApiError.UnknownGroup) {
+                        return Optional.<GroupReply.Described>empty();
+                    }
+                    throw new CompletionException(ApiException.unwrap(thrown));
+                })
+                .thenCompose(described -> {
+                    described.filter(known -> !known.members().isEmpty()).ifPresent(known -> {
+                        throw new ApiError.GroupNotEmpty(group, known.members().size()).asException();
+                    });
+                    return planReset(described, chosen, to, deadline - gateway.nowMillis());
+                })
+                .thenCompose(plan -> dryRun || plan.isEmpty()
+                        ? CompletableFuture.completedFuture(plan)
+                        : ask(
+                                        group,
+                                        commitOf(group, plan),
+                                        GroupReply.OffsetsCommitted.class,
+                                        deadline - gateway.nowMillis())
+                                .thenApply(done -> requireAllCommitted(done, plan)));
+    }
+
+    private CompletionStage<List<Reset>> planReset(
+            Optional<GroupReply.Described> group,
+            Function<List<PartitionTarget>, List<PartitionTarget>> chosen,
+            ResetTarget to,
+            long timeoutMillis) {
+        Map<PartitionKey, Long> before = new TreeMap<>();
+        List<PartitionTarget> committedPartitions = new ArrayList<>();
+        group.ifPresent(known -> known.offsets().forEach(offset -> {
+            PartitionKey key = offset.partition();
+            before.put(key, offset.committed().offset());
+            committedPartitions.add(new PartitionTarget(known.names().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
+        }));
+        CompletionStage<List<Reset>> plan = CompletableFuture.completedFuture(new ArrayList<>());
+        for (PartitionTarget target : chosen.apply(committedPartitions)) {
+            plan = plan.thenCombine(offsets(target, to.timestampMillis(), timeoutMillis), (list, offsets) -> {
+                list.add(new Reset(
+                        target,
+                        Optional.ofNullable(before.get(target.key())),
+                        to.selector().apply(offsets)));
+                return list;
+            });
+        }
+        return plan;
+    }
+
+    private static GroupCommand.Commit commitOf(String group, List<Reset> plan) {
+        return new GroupCommand.Commit(
+                group,
+                "",
+                0,
+                plan.stream()
+                        .map(reset -> new GroupCommand.PartitionOffset(
+                                reset.partition().key(), reset.partition().topic(), new OffsetAndMetadata(reset.after(), "")))
+                        .toList(),
+                true);
+    }
+
+    private static List<Reset> requireAllCommitted(GroupReply.OffsetsCommitted done, List<Reset> plan) {
+        done.outcomes().stream()
+                .flatMap(outcome -> outcome.refusal().stream())
+                .findFirst()
+                .ifPresent(refusal -> {
+                    throw refusal.asException();
+                });
+        return plan;
+    }
+}

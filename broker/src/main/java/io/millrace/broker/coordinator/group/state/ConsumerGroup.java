@@ -1,0 +1,111 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/** The state of one consumer group, built from its coordinator records. */
+public final class ConsumerGroup {
+    private final String name;
+    private long epoch;
+    private long emptyMillis;
+    private final SortedMap<String, Member> members = new TreeMap<>();
+    private final SortedMap<PartitionKey, OffsetAndMetadata> offsets = new TreeMap<>();
+
+    ConsumerGroup(String name) {
+        this.name = name;
+    }
+
+    /** Applies a record. This is the only method that changes the group. */
+    void apply(CoordinatorRecord record) {
+        if (record instanceof CoordinatorRecord.GroupRecord updated) {
+            epoch = updated.epoch();
+            emptyMillis = updated.emptyMillis();
+        } else if (record instanceof CoordinatorRecord.MemberRecord updated) {
+            members.put(updated.memberId(), updated.member());
+        } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
+            members.remove(removed.memberId());
+        } else if (record instanceof CoordinatorRecord.OffsetRecord updated) {
+            offsets.put(updated.partition(), updated.committed());
+        } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
+            offsets.remove(removed.partition());
+        } else {
+            throw new IllegalStateException("unexpected record: " + record);
+        }
+    }
+
+    /** Returns the records that recreate this group from scratch. */
+    List<CoordinatorRecord> records() {
+        List<CoordinatorRecord> records = new ArrayList<>();
+        records.add(new CoordinatorRecord.GroupRecord(name, epoch, emptyMillis));
+        members.forEach((id, member) -> records.add(new CoordinatorRecord.MemberRecord(name, id, member)));
+        offsets.forEach((partition, committed) -> records.add(new CoordinatorRecord.OffsetRecord(name, partition, committed)));
+        return records;
+    }
+
+    public String name() {
+        return name;
+    }
+
+    public long epoch() {
+        return epoch;
+    }
+
+    long emptyMillis() {
+        return emptyMillis;
+    }
+
+    public SortedMap<String, Member> members() {
+        return Collections.unmodifiableSortedMap(members);
+    }
+
+    public SortedMap<PartitionKey, OffsetAndMetadata> offsets() {
+        return Collections.unmodifiableSortedMap(offsets);
+    }
+
+    Optional<Member> member(String id) {
+        return Optional.ofNullable(members.get(id));
+    }
+
+    /** Returns the member that owns each partition, or has not finished revoking it. */
+    public Map<PartitionKey, String> owners() {
+        Map<PartitionKey, String> owners = new HashMap<>();
+        members.forEach((id, member) -> {
+            member.owned().forEach(held -> owners.put(held.partition(), id));
+            member.revoking().forEach(held -> owners.put(held.partition(), id));
+        });
+        return owners;
+    }
+
+    public GroupReply.State state() {
+        if (members.isEmpty()) {
+            return GroupReply.State.EMPTY;
+        }
+        boolean stable = members.values().stream()
+                .allMatch(member -> member.revoking().isEmpty()
+                        && (member.away() || member.ownedSince().keySet().equals(member.target())));
+        return stable ? GroupReply.State.STABLE : GroupReply.State.REBALANCING;
+    }
+
+    @Override
+    public boolean equals(Object other) {
+        return other instanceof ConsumerGroup that && records().equals(that.records());
+    }
+
+    @Override
+    public int hashCode() {
+        return Objects.hash(name, epoch, members, offsets);
+    }
+
+    @Override
+    public String toString() {
+        return records().toString();
+    }
+}

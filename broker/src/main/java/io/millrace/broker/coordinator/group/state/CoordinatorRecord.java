@@ -1,0 +1,30 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.routing.PartitionKey;
+
+/**
+ * A record in a coordinator's log. Only the latest record for each group, member or offset counts. The log's prefix can
+ * therefore be truncated once all records that are still current have been written again.
+ */
+public sealed interface CoordinatorRecord {
+    String group();
+
+    /**
+     * The state of the group itself.
+     *
+     * @param epoch incremented whenever the members or their assignments change
+     * @param emptyMillis a lower bound on how long the group has had no members
+     */
+    record GroupRecord(String group, long epoch, long emptyMillis) implements CoordinatorRecord {}
+
+    /** A tombstone for a group, including its members and offsets. */
+    record GroupTombstone(String group) implements CoordinatorRecord {}
+
+    record MemberRecord(String group, String memberId, Member member) implements CoordinatorRecord {}
+
+    record MemberTombstone(String group, String memberId) implements CoordinatorRecord {}
+
+    record OffsetRecord(String group, PartitionKey partition, OffsetAndMetadata committed) implements CoordinatorRecord {}
+
+    record OffsetTombstone(String group, PartitionKey partition) implements CoordinatorRecord {}
+}

@@ -1,0 +1,53 @@
+package io.millrace.broker.coordinator.group.state;
+
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** A builder that collects the records of one decision of a {@link GroupStateMachine}. */
+final class DecisionBuilder {
+    private final GroupTable table;
+    final long nowMillis;
+    private final Map<String, Long> epochs = new HashMap<>();
+    /** The records by key. Only the last record for each key is written. */
+    private final Map<Object, CoordinatorRecord> records = new LinkedHashMap<>();
+
+    DecisionBuilder(GroupTable table, long nowMillis) {
+        this.table = table;
+        this.nowMillis = nowMillis;
+    }
+
+    /** Returns the group's new epoch. A decision increments the epoch only once, however much it changes. */
+    long newEpoch(String group) {
+        return epochs.computeIfAbsent(group, name -> {
+            long next = table.group(name).map(ConsumerGroup::epoch).orElse(0L) + 1;
+            emit(new CoordinatorRecord.GroupRecord(name, next, 0));
+            return next;
+        });
+    }
+
+    void emit(CoordinatorRecord record) {
+        table.apply(record);
+        Object key = keyOf(record);
+        records.remove(key);
+        records.put(key, record);
+    }
+
+    GroupStateMachine.Decision build(GroupReply reply) {
+        return new GroupStateMachine.Decision(List.copyOf(records.values()), reply);
+    }
+
+    private static Object keyOf(CoordinatorRecord record) {
+        if (record instanceof CoordinatorRecord.MemberRecord updated) {
+            return new SessionTracker.Key(updated.group(), updated.memberId());
+        } else if (record instanceof CoordinatorRecord.MemberTombstone removed) {
+            return new SessionTracker.Key(removed.group(), removed.memberId());
+        } else if (record instanceof CoordinatorRecord.OffsetRecord updated) {
+            return List.of(updated.group(), updated.partition());
+        } else if (record instanceof CoordinatorRecord.OffsetTombstone removed) {
+            return List.of(removed.group(), removed.partition());
+        }
+        return record.group();
+    }
+}

@@ -1,0 +1,60 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.routing.PartitionKey;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * A request to a coordinator. Names and sizes are already validated.
+ *
+ * <p>Brokers of different versions exchange these. A component may be added if its absence has a defined meaning, and
+ * must never be renamed.
+ */
+public sealed interface GroupCommand {
+    /**
+     * Joins the group (epoch 0), or renews the session and reports the owned partitions. Returns
+     * {@link GroupReply.Assigned} or an error.
+     *
+     * @param membership required when joining; afterwards present only to change it
+     * @param owned all partitions that the member is processing
+     */
+    record Heartbeat(
+            String group, String memberId, long epoch, Optional<MemberSettings> membership, Set<PartitionKey> owned)
+            implements GroupCommand {}
+
+    /** Leaves the group. Returns {@link GroupReply.Done}. */
+    record Leave(String group, String memberId, boolean keepPlace) implements GroupCommand {}
+
+    /**
+     * Commits offsets. Returns {@link GroupReply.OffsetsCommitted} or an error.
+     *
+     * @param memberId empty for a standalone commit, which requires a group without members
+     * @param allowBack whether offsets may be lower than the committed ones
+     */
+    record Commit(String group, String memberId, long epoch, List<PartitionOffset> offsets, boolean allowBack)
+            implements GroupCommand {}
+
+    /**
+     * An offset to commit.
+     *
+     * @param topic the topic name, for error responses
+     */
+    record PartitionOffset(PartitionKey partition, String topic, OffsetAndMetadata committed) {}
+
+    /**
+     * Fetches the committed offsets. Returns {@link GroupReply.Offsets} or an error.
+     *
+     * @param memberId empty if the caller is not a member
+     */
+    record FetchOffsets(String group, String memberId, long epoch) implements GroupCommand {}
+
+    /** Lists the coordinator's groups. Returns {@link GroupReply.Listed}. */
+    record ListGroups() implements GroupCommand {}
+
+    /** Describes a group. Returns {@link GroupReply.Described} or an error. */
+    record Describe(String group) implements GroupCommand {}
+
+    /** Deletes an empty group. Returns {@link GroupReply.Done} or an error. */
+    record Delete(String group) implements GroupCommand {}
+}

@@ -1,0 +1,78 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.routing.PartitionKey;
+import java.util.List;
+import java.util.Optional;
+import java.util.SortedMap;
+
+/** A coordinator's response to a {@link GroupCommand}. The same compatibility rules apply. */
+public sealed interface GroupReply {
+    record Rejected(ApiError failure) implements GroupReply {}
+
+    record Done() implements GroupReply {}
+
+    /**
+     * A member's current assignment.
+     *
+     * @param assignment all partitions that the member may process
+     * @param names the topic names, by id
+     */
+    record Assigned(
+            long memberEpoch,
+            List<PartitionKey> assignment,
+            SortedMap<Long, String> names,
+            long sessionTimeoutMillis,
+            long rebalanceTimeoutMillis)
+            implements GroupReply {
+        /** Returns the interval at which the member should send heartbeats. */
+        public long heartbeatIntervalMillis() {
+            return sessionTimeoutMillis / 3;
+        }
+    }
+
+    /** The outcome for each partition of the command, in order. */
+    record OffsetsCommitted(List<CommitOutcome> outcomes) implements GroupReply {}
+
+    /**
+     * The outcome for one partition. Exactly one component is present.
+     *
+     * @param offset the offset that is now committed
+     */
+    record CommitOutcome(Optional<Long> offset, Optional<ApiError> refusal) {}
+
+    /**
+     * The committed offsets of a group.
+     *
+     * @param names the topic names, by id
+     */
+    record Offsets(List<OffsetEntry> offsets, SortedMap<Long, String> names) implements GroupReply {}
+
+    record OffsetEntry(PartitionKey partition, OffsetAndMetadata committed) {}
+
+    record Listed(List<Summary> groups) implements GroupReply {}
+
+    record Summary(String group, State state, int members) {}
+
+    enum State {
+        EMPTY,
+        REBALANCING,
+        STABLE
+    }
+
+    /**
+     * The complete state of a group.
+     *
+     * @param assignor the assignor in use
+     * @param names the topic names, by id
+     */
+    record Described(
+            String group,
+            State state,
+            long epoch,
+            String assignor,
+            SortedMap<String, Member> members,
+            List<OffsetEntry> offsets,
+            SortedMap<Long, String> names)
+            implements GroupReply {}
+}

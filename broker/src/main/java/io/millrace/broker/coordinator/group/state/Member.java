@@ -1,0 +1,92 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * The coordinator's state of one member.
+ *
+ * <pre>
+ *          granted when no other             removed from                omitted from a heartbeat,
+ *          member holds it                   the target                  or timed out
+ *  target ───────────────────────▶ owned ───────────────▶ revoking ───────────────────────────▶ free
+ * </pre>
+ *
+ * @param epoch the group epoch at the last change of {@code owned}
+ * @param target the member's target assignment
+ * @param owned the partitions that the member may process, each with the epoch of its grant
+ * @param revoking the partitions that the member must release before another member gets them, each with the epoch of
+ *     its grant
+ * @param away whether this static member has left temporarily; it keeps its target and owns nothing
+ */
+public record Member(
+        MemberSettings membership,
+        long epoch,
+        SortedSet<PartitionKey> target,
+        List<HeldPartition> owned,
+        List<HeldPartition> revoking,
+        boolean away) {
+    /**
+     * A partition that a member holds.
+     *
+     * @param since the epoch in which it was granted
+     */
+    public record HeldPartition(PartitionKey partition, long since) {}
+
+    public Member {
+        target = Collections.unmodifiableSortedSet(new TreeSet<>(target));
+        owned = List.copyOf(owned);
+        revoking = List.copyOf(revoking);
+    }
+
+    static Member joining(MemberSettings membership, long epoch) {
+        return new Member(membership, epoch, Collections.emptySortedSet(), List.of(), List.of(), false);
+    }
+
+    Member with(MemberSettings changed) {
+        return new Member(changed, epoch, target, owned, revoking, away);
+    }
+
+    Member withTarget(SortedSet<PartitionKey> changed) {
+        return new Member(membership, epoch, changed, owned, revoking, away);
+    }
+
+    Member leftTemporarily() {
+        return new Member(membership, epoch, target, List.of(), List.of(), true);
+    }
+
+    /** Returns a copy with a new assignment and epoch. */
+    Member withOwned(SortedMap<PartitionKey, Long> changed, SortedMap<PartitionKey, Long> toRevoke, long newEpoch) {
+        return new Member(membership, newEpoch, target, toList(changed), toList(toRevoke), away);
+    }
+
+    Member withRevoking(SortedMap<PartitionKey, Long> remaining) {
+        return new Member(membership, epoch, target, owned, toList(remaining), away);
+    }
+
+    public SortedMap<PartitionKey, Long> ownedSince() {
+        return toMap(owned);
+    }
+
+    public SortedMap<PartitionKey, Long> revokingSince() {
+        return toMap(revoking);
+    }
+
+    private static SortedMap<PartitionKey, Long> toMap(List<HeldPartition> held) {
+        SortedMap<PartitionKey, Long> map = new TreeMap<>();
+        held.forEach(one -> map.put(one.partition(), one.since()));
+        return map;
+    }
+
+    private static List<HeldPartition> toList(SortedMap<PartitionKey, Long> held) {
+        List<HeldPartition> list = new ArrayList<>();
+        held.forEach((partition, since) -> list.add(new HeldPartition(partition, since)));
+        return list;
+    }
+}

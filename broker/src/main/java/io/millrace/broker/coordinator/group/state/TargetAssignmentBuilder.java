@@ -1,0 +1,71 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.coordinator.group.assign.AssignmentSpec;
+import io.millrace.broker.routing.PartitionKey;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/** The computation of a group's target assignment from its subscriptions and the existing topics. */
+final class TargetAssignmentBuilder {
+    private final AssignorRegistry assignors;
+    private final SubscriptionPatterns patterns = new SubscriptionPatterns();
+
+    TargetAssignmentBuilder(AssignorRegistry assignors) {
+        this.assignors = assignors;
+    }
+
+    /** Returns the target assignment by member id. */
+    Map<String, SortedSet<PartitionKey>> of(ConsumerGroup group, TopicsSnapshot topics) {
+        List<AssignmentSpec.Member> members = new ArrayList<>();
+        SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
+        group.members().forEach((id, member) -> {
+            Set<Long> topicIds = resolveSubscription(member.membership(), topics, partitions);
+            String instance = member.membership().instanceId();
+            members.add(new AssignmentSpec.Member(
+                    id, instance.isEmpty() ? id : instance, member.membership().rack(), topicIds, member.target()));
+        });
+        return assignors.assign(assignorOf(group), new AssignmentSpec(members, partitions));
+    }
+
+    private Set<Long> resolveSubscription(MemberSettings membership, TopicsSnapshot topics, SortedMap<PartitionKey, Set<String>> partitions) {
+        Set<Long> ids = new TreeSet<>();
+        List<TopicsSnapshot.Topic> subscribed = new ArrayList<>();
+        if (membership.pattern().isEmpty()) {
+            membership.topics().forEach(name -> topics.named(name).ifPresent(subscribed::add));
+        } else {
+            topics.all().stream()
+                    .filter(topic -> membership.topics().contains(topic.name())
+                            || patterns.matches(membership.pattern(), topic.name()))
+                    .forEach(subscribed::add);
+        }
+        for (TopicsSnapshot.Topic topic : subscribed) {
+            ids.add(topic.id());
+            for (int i = 0; i < topic.racks().size(); i++) {
+                partitions.put(new PartitionKey(topic.id(), i), topic.racks().get(i));
+            }
+        }
+        return ids;
+    }
+
+    /** Returns the assignor that most members prefer. */
+    static String assignorOf(ConsumerGroup group) {
+        SortedMap<String, Integer> votes = new TreeMap<>();
+        group.members().values().stream()
+                .map(member -> member.membership().assignor())
+                .filter(name -> !name.isEmpty())
+                .forEach(name -> votes.merge(name, 1, Integer::sum));
+        return votes.entrySet().stream()
+                .max(Map.Entry.<String, Integer>comparingByValue()
+                        .thenComparing(Map.Entry.comparingByKey(Comparator.reverseOrder())))
+                .map(Map.Entry::getKey)
+                .orElse(AssignorRegistry.STICKY);
+    }
+}

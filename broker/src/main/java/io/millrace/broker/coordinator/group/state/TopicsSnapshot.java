@@ -1,0 +1,87 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.controller.metadata.BrokerRegistration;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.TopicName;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/** The part of the cluster metadata that groups need. It excludes internal topics, which cannot be subscribed to. */
+public final class TopicsSnapshot {
+    public static final TopicsSnapshot NONE = new TopicsSnapshot(List.of(), 0);
+
+    /**
+     * A topic.
+     *
+     * @param racks the racks of each partition's replicas
+     */
+    public record Topic(String name, long id, List<Set<String>> racks) {
+        public Topic {
+            racks = racks.stream().map(Set::copyOf).toList();
+        }
+    }
+
+    private final SortedMap<String, Topic> byName = new TreeMap<>();
+    private final SortedMap<Long, Topic> byId = new TreeMap<>();
+    private final long asOf;
+
+    /**
+     * Creates a snapshot.
+     *
+     * @param asOf the metadata log index; a missing topic whose id is not above it has been deleted
+     */
+    public TopicsSnapshot(Collection<Topic> topics, long asOf) {
+        topics.forEach(topic -> {
+            byName.put(topic.name(), topic);
+            byId.put(topic.id(), topic);
+        });
+        this.asOf = asOf;
+    }
+
+    public static TopicsSnapshot of(ClusterMetadata metadata) {
+        List<Topic> topics = new ArrayList<>();
+        for (TopicMetadata topic : metadata.topics().values()) {
+            if (!TopicName.isInternal(topic.name())) {
+                List<Set<String>> racks = new ArrayList<>();
+                for (List<Integer> replicas : topic.partitions()) {
+                    Set<String> replicaRacks = new HashSet<>();
+                    replicas.forEach(broker -> metadata.broker(broker)
+                            .flatMap(BrokerRegistration::rack)
+                            .ifPresent(replicaRacks::add));
+                    racks.add(replicaRacks);
+                }
+                topics.add(new Topic(topic.name(), topic.id(), racks));
+            }
+        }
+        return new TopicsSnapshot(topics, metadata.appliedIndex());
+    }
+
+    /** Returns whether both snapshots have the same topics, regardless of their index. */
+    public boolean hasSameTopics(TopicsSnapshot other) {
+        return byName.equals(other.byName);
+    }
+
+    Collection<Topic> all() {
+        return byName.values();
+    }
+
+    Optional<Topic> named(String name) {
+        return Optional.ofNullable(byName.get(name));
+    }
+
+    Optional<Topic> withId(long id) {
+        return Optional.ofNullable(byId.get(id));
+    }
+
+    boolean isDeleted(PartitionKey partition) {
+        return partition.topicId() <= asOf && !byId.containsKey(partition.topicId());
+    }
+}

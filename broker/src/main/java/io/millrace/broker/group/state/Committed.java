@@ -1,9 +1,0 @@
-package io.millrace.broker.group.state;
-
-/**
- * A group's committed position in a partition.
- *
- * @param offset the offset of the next record to read
- * @param metadata an opaque string that the client stores with the offset
- */
-public record Committed(long offset, String metadata) {}

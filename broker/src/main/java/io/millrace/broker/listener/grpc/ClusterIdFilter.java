@@ -1,0 +1,79 @@
+package io.millrace.broker.listener.grpc;
+
+import akka.actor.ClassicActorSystemProvider;
+import akka.grpc.internal.GrpcProtocolNative;
+import akka.grpc.internal.Identity$;
+import akka.grpc.javadsl.GrpcExceptionHandler;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.headers.RawHeader;
+import akka.japi.function.Function;
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.Readiness;
+import io.millrace.protocol.ClusterIdHeader;
+import io.millrace.protocol.v1.ClusterService;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** The broker's side of {@link ClusterIdHeader}: rejects calls for another cluster and labels every response. */
+final class ClusterIdFilter {
+    private static final String HEALTH_PATH = "/" + ClusterService.name + "/GetHealth";
+
+    /** The client's value is repeated in the error, which must fit into the trailers. */
+    private static final int ID_LENGTH_MAX = 64;
+
+    private final Supplier<Optional<String>> clusterId;
+    private final ExceptionMapper exceptionMapper;
+    private final ClassicActorSystemProvider system;
+
+    /**
+     * Creates a filter.
+     *
+     * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
+     */
+    ClusterIdFilter(Supplier<Optional<String>> clusterId, ExceptionMapper exceptionMapper, ClassicActorSystemProvider system) {
+        this.clusterId = clusterId;
+        this.exceptionMapper = exceptionMapper;
+        this.system = system;
+    }
+
+    Function<HttpRequest, CompletionStage<HttpResponse>> around(
+            Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
+        return request -> {
+            Optional<ApiError> rejection = request.getHeader(ClusterIdHeader.NAME)
+                    .flatMap(expected -> rejection(request, expected.value(), clusterId.get()));
+            return (rejection.isPresent() ? reject(request, rejection.get()) : handler.apply(request))
+                    .thenApply(this::label);
+        };
+    }
+
+    private HttpResponse label(HttpResponse response) {
+        return clusterId
+                .get()
+                .map(id -> response.addHeader(RawHeader.create(ClusterIdHeader.NAME, id)))
+                .orElse(response);
+    }
+
+    /**
+     * Returns the error for a call, if any. A broker without a cluster rejects calls too, because it might join a
+     * different cluster while a stream is open.
+     */
+    private static Optional<ApiError> rejection(HttpRequest request, String expected, Optional<String> own) {
+        if (own.isEmpty()) {
+            return request.getUri().path().equals(HEALTH_PATH)
+                    ? Optional.empty()
+                    : Optional.of(new ApiError.BrokerNotReady(List.of(Readiness.Condition.JOINED.missing())));
+        }
+        String shortened = expected.substring(0, Math.min(expected.length(), ID_LENGTH_MAX));
+        return own.filter(id -> !id.equals(expected)).map(id -> new ApiError.InconsistentClusterId(shortened, id));
+    }
+
+    private CompletionStage<HttpResponse> reject(HttpRequest request, ApiError error) {
+        request.discardEntityBytes(system);
+        return CompletableFuture.completedFuture(GrpcExceptionHandler.standard(
+                error.asException(), exceptionMapper.handler(), GrpcProtocolNative.newWriter(Identity$.MODULE$), system));
+    }
+}

@@ -1,0 +1,19 @@
+package io.millrace.broker.listener.http;
+
+import io.millrace.broker.listener.grpc.JsonActions;
+import java.util.List;
+
+/**
+ * The endpoints that change the cluster. Each is an administrative gRPC call, under its name in {@link JsonActions}.
+ */
+final class ActionEndpoints {
+    private ActionEndpoints() {}
+
+    static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
+        JsonActions actions = components.actions();
+        return actions.names().stream()
+                .map(name -> HttpEndpoint.post("/api/v1/actions/" + name, request -> actions.perform(name, request.body())
+                        .thenApply(Json::ok)))
+                .toList();
+    }
+}

@@ -1,0 +1,38 @@
+package io.millrace.broker.listener.http;
+
+import akka.http.javadsl.model.HttpResponse;
+import io.millrace.broker.listener.grpc.HttpErrors;
+import io.millrace.broker.listener.grpc.ProtoJson;
+import java.util.Map;
+
+/** The error responses of the HTTP API. */
+final class ErrorResponses {
+    private record ErrorBody(String reason, String message, Map<String, String> data) {}
+
+    private ErrorResponses() {}
+
+    static HttpResponse of(int status, String reason, String message) {
+        return Json.of(status, new ErrorBody(reason, message, Map.of()));
+    }
+
+    /** Maps an exception to the same error that a gRPC client would get, with the corresponding HTTP status. */
+    static HttpResponse of(Throwable thrown) {
+        if (thrown instanceof HttpException httpException) {
+            return of(httpException.status, httpException.reason, String.valueOf(httpException.getMessage()));
+        }
+        HttpErrors.HttpError error = HttpErrors.of(thrown);
+        return Json.of(error.status(), new ErrorBody(error.reason(), error.message(), ProtoJson.errorData(error.data())));
+    }
+
+    /** An error that exists only in the HTTP API. */
+    static final class HttpException extends RuntimeException {
+        private final int status;
+        private final String reason;
+
+        HttpException(int status, String reason, String message) {
+            super(message, null, false, false);
+            this.status = status;
+            this.reason = reason;
+        }
+    }
+}

@@ -1,0 +1,78 @@
+package io.millrace.broker.listener.http;
+
+import akka.http.javadsl.model.HttpMethod;
+import akka.http.javadsl.model.HttpMethods;
+import akka.http.javadsl.model.HttpResponse;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/**
+ * An HTTP method and path, with its handler.
+ *
+ * @param path the path template, in which each parameter is a whole segment in braces: {@code /api/v1/topics/{topic}}
+ */
+record HttpEndpoint(HttpMethod method, String path, Handler handler) {
+
+    /** A request handler. It may throw or fail with any exception that {@link ErrorResponses} can map. */
+    @FunctionalInterface
+    interface Handler {
+        CompletionStage<HttpResponse> handle(Request request);
+    }
+
+    /**
+     * A request to an endpoint.
+     *
+     * @param parameters the path parameters, in order
+     * @param body the body of a POST, otherwise empty
+     */
+    record Request(List<String> parameters, String body) {
+        Request {
+            parameters = List.copyOf(parameters);
+        }
+
+        String parameter(int index) {
+            return parameters.get(index);
+        }
+    }
+
+    /** Creates a GET endpoint whose JSON content is available immediately. */
+    static HttpEndpoint json(String path, Supplier<Object> content) {
+        return get(path, request -> CompletableFuture.completedFuture(Json.ok(content.get())));
+    }
+
+    /** Creates a GET endpoint whose JSON content is computed asynchronously. */
+    static HttpEndpoint asyncJson(String path, Function<Request, CompletionStage<?>> content) {
+        return get(path, request -> content.apply(request).thenApply(Json::ok));
+    }
+
+    static HttpEndpoint get(String path, Handler handler) {
+        return new HttpEndpoint(HttpMethods.GET, path, handler);
+    }
+
+    /** Creates a POST endpoint with a JSON body. */
+    static HttpEndpoint post(String path, Handler handler) {
+        return new HttpEndpoint(HttpMethods.POST, path, handler);
+    }
+
+    /** Returns the path parameters, or empty if the path does not match. */
+    Optional<List<String>> match(List<String> segments) {
+        String[] template = path.substring(1).split("/", -1);
+        if (template.length != segments.size()) {
+            return Optional.empty();
+        }
+        List<String> parameters = new ArrayList<>();
+        for (int i = 0; i < template.length; i++) {
+            if (template[i].startsWith("{")) {
+                parameters.add(segments.get(i));
+            } else if (!template[i].equals(segments.get(i))) {
+                return Optional.empty();
+            }
+        }
+        return Optional.of(parameters);
+    }
+}

@@ -1,0 +1,55 @@
+package io.millrace.broker.listener.http;
+
+import akka.http.javadsl.model.ContentTypes;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.StatusCodes;
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import io.millrace.broker.api.ApiError;
+
+/** JSON requests and responses. Responses are indented, because operators read them with curl. */
+final class Json {
+    private static final ObjectMapper MAPPER = new ObjectMapper()
+            .registerModule(new Jdk8Module())
+            .registerModule(new JavaTimeModule())
+            .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
+            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+            .enable(SerializationFeature.INDENT_OUTPUT);
+
+    private Json() {}
+
+    static HttpResponse ok(Object content) {
+        return of(200, content);
+    }
+
+    static HttpResponse of(int status, Object content) {
+        try {
+            return HttpResponse.create()
+                    .withStatus(StatusCodes.get(status))
+                    .withEntity(ContentTypes.APPLICATION_JSON, MAPPER.writeValueAsBytes(content));
+        } catch (JsonProcessingException e) {
+            throw new IllegalStateException(e); // The content is always plain records, so this is a bug.
+        }
+    }
+
+    /**
+     * Parses a request body.
+     *
+     * @throws io.millrace.broker.api.ApiException if it is not valid JSON for this type
+     */
+    static <T> T read(String body, Class<T> type) {
+        try {
+            T read = MAPPER.readValue(body, type);
+            if (read != null) {
+                return read;
+            }
+        } catch (JsonProcessingException e) {
+            throw new ApiError.InvalidRequest("body", e.getOriginalMessage()).asException();
+        }
+        throw new ApiError.InvalidRequest("body", "must not be null").asException();
+    }
+}

@@ -1,0 +1,154 @@
+package io.millrace.broker.listener.http;
+
+import akka.actor.ExtendedActorSystem;
+import akka.http.javadsl.model.HttpMethod;
+import akka.http.javadsl.model.HttpMethods;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import akka.http.javadsl.model.MediaTypes;
+import akka.http.javadsl.model.headers.Allow;
+import akka.http.javadsl.model.headers.Connection;
+import akka.http.javadsl.server.AllDirectives;
+import akka.http.javadsl.server.Route;
+import akka.management.javadsl.ManagementRouteProvider;
+import akka.management.javadsl.ManagementRouteProviderSettings;
+import akka.stream.Materializer;
+import akka.stream.SystemMaterializer;
+import io.millrace.broker.api.ApiException;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * The router that dispatches HTTP requests to an {@link HttpEndpoint}. The endpoints are defined in {@link ProbeEndpoints},
+ * {@link ClusterEndpoints}, {@link ProcessEndpoints} and {@link ActionEndpoints}. Akka Management creates this class by its name in
+ * {@code reference.conf}.
+ */
+public final class ManagementRoutes extends AllDirectives implements ManagementRouteProvider {
+    private static final int BODY_BYTES_MAX = 1 << 20;
+    private static final long BODY_MILLIS_MAX = 10_000;
+
+    private final List<HttpEndpoint> endpoints;
+    private final boolean allowsChanges;
+    private final Materializer materializer;
+
+    public ManagementRoutes(ExtendedActorSystem system) {
+        ManagementBackend.Components components = system.settings()
+                .setup()
+                .get(ManagementBackend.class)
+                .orElseThrow(() -> new IllegalStateException("the actor system does not belong to a broker"))
+                .components();
+        this.endpoints = endpoints(components);
+        this.allowsChanges = components.settings().get().http().allowsChanges();
+        this.materializer = SystemMaterializer.get(system).materializer();
+    }
+
+    static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
+        return Stream.of(
+                        ProbeEndpoints.endpoints(components),
+                        ClusterEndpoints.endpoints(components),
+                        ProcessEndpoints.endpoints(components),
+                        ActionEndpoints.endpoints(components))
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    @Override
+    public Route routes(ManagementRouteProviderSettings settings) {
+        return extractRequest(request -> {
+            List<String> segments = new ArrayList<>();
+            request.getUri().pathSegments().forEach(segments::add);
+            boolean isOtherProviders =
+                    !segments.isEmpty() && Set.of("cluster", "bootstrap").contains(segments.get(0));
+            return isOtherProviders
+                    ? reject() // handled by a later route provider
+                    : completeWithFuture(dispatch(request, segments)
+                            .exceptionally(thrown -> ErrorResponses.of(ApiException.unwrap(thrown))));
+        });
+    }
+
+    private CompletionStage<HttpResponse> dispatch(HttpRequest request, List<String> segments) {
+        Set<HttpMethod> otherMethods = new LinkedHashSet<>();
+        for (HttpEndpoint endpoint : endpoints) {
+            Optional<List<String>> parameters = endpoint.match(segments);
+            if (parameters.isPresent() && endpoint.method().equals(request.method())) {
+                if (!endpoint.method().equals(HttpMethods.POST)) {
+                    request.discardEntityBytes(materializer);
+                }
+                return dispatch(endpoint, parameters.get(), request);
+            }
+            parameters.ifPresent(found -> otherMethods.add(endpoint.method()));
+        }
+        // With an unread body, the connection would close after the response, and the client's next request would fail.
+        request.discardEntityBytes(materializer);
+        return CompletableFuture.completedFuture(
+                otherMethods.isEmpty() ? ErrorResponses.of(404, "NOT_FOUND", "no such endpoint") : wrongMethod(otherMethods));
+    }
+
+    private CompletionStage<HttpResponse> dispatch(HttpEndpoint endpoint, List<String> parameters, HttpRequest request) {
+        try {
+            if (endpoint.method().equals(HttpMethods.GET)) {
+                return endpoint.handler().handle(new HttpEndpoint.Request(parameters, ""));
+            }
+            return request.entity()
+                    .toStrict(BODY_MILLIS_MAX, BODY_BYTES_MAX, materializer)
+                    .handle((body, problem) -> {
+                        if (problem != null) {
+                            return CompletableFuture.completedFuture(unreadableBody(ApiException.unwrap(problem)));
+                        }
+                        checkMayChange(request, allowsChanges);
+                        return endpoint.handler()
+                                .handle(new HttpEndpoint.Request(
+                                        parameters, body.getData().utf8String()));
+                    })
+                    .thenCompose(Function.identity());
+        } catch (RuntimeException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    /**
+     * Checks that a request may change the cluster. There is no authentication, here or on the client port, so
+     * cross-site request forgery must be prevented. A browser sends JSON to another site only after a CORS preflight
+     * request, which this server does not grant. Browsers also identify themselves with an Origin header.
+     */
+    static void checkMayChange(HttpRequest request, boolean allowsChanges) {
+        if (!allowsChanges) {
+            throw new ErrorResponses.HttpException(403, "CHANGES_NOT_ALLOWED", "millrace.http.read-only is on for this broker");
+        }
+        if (request.getHeader("Origin").isPresent()) {
+            throw new ErrorResponses.HttpException(403, "CHANGES_NOT_ALLOWED", "changes from web pages are not accepted");
+        }
+        if (!request.entity().getContentType().mediaType().equals(MediaTypes.APPLICATION_JSON)) {
+            throw new ErrorResponses.HttpException(
+                    415, "UNSUPPORTED_MEDIA_TYPE", "the request must have Content-Type: application/json");
+        }
+    }
+
+    private static HttpResponse wrongMethod(Set<HttpMethod> supported) {
+        List<HttpMethod> allowed = new ArrayList<>(supported);
+        if (supported.contains(HttpMethods.GET)) {
+            allowed.add(HttpMethods.HEAD);
+        }
+        return ErrorResponses.of(
+                        405,
+                        "METHOD_NOT_ALLOWED",
+                        "this endpoint supports only " + String.join(", ", supported.stream().map(HttpMethod::name).toList()))
+                .addHeader(Allow.create(allowed.toArray(HttpMethod[]::new)));
+    }
+
+    /** Returns the error for a body that could not be read. If the connection broke, no client receives it anyway. */
+    private static HttpResponse unreadableBody(Throwable problem) {
+        HttpResponse response = problem instanceof TimeoutException
+                ? ErrorResponses.of(408, "BODY_TOO_SLOW", "the request body did not arrive within " + BODY_MILLIS_MAX + " ms")
+                : ErrorResponses.of(413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + BODY_BYTES_MAX + " bytes");
+        return response.addHeader(Connection.create("close"));
+    }
+}

@@ -1,0 +1,43 @@
+package io.millrace.broker.listener.http;
+
+import akka.http.javadsl.model.ContentType;
+import akka.http.javadsl.model.ContentTypes;
+import akka.http.javadsl.model.HttpResponse;
+import io.millrace.broker.api.Readiness;
+import io.millrace.broker.observability.health.HealthReport;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** The endpoints that orchestrators and monitoring systems poll, and whose status code they evaluate. */
+final class ProbeEndpoints {
+    private static final ContentType PROMETHEUS = ContentTypes.parse("text/plain; version=0.0.4; charset=utf-8");
+
+    private ProbeEndpoints() {}
+
+    private record Alive(String status) {}
+
+    private record Ready(String status, List<String> missing) {}
+
+    static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
+        return List.of(
+                HttpEndpoint.json("/alive", () -> new Alive("UP")),
+                HttpEndpoint.get("/ready", request -> CompletableFuture.completedFuture(ready(components.readiness()))),
+                HttpEndpoint.get("/metrics", request -> CompletableFuture.completedFuture(metrics(components))),
+                HttpEndpoint.get("/api/v1/health", request -> components.health()
+                        .check()
+                        .thenApply(report ->
+                                Json.of(report.status() == HealthReport.Status.CRITICAL ? 503 : 200, report))));
+    }
+
+    private static HttpResponse ready(Readiness readiness) {
+        List<String> missing =
+                readiness.missing().stream().map(Readiness.Condition::missing).toList();
+        return missing.isEmpty() ? Json.ok(new Ready("READY", missing)) : Json.of(503, new Ready("NOT_READY", missing));
+    }
+
+    private static HttpResponse metrics(ManagementBackend.Components components) {
+        return HttpResponse.create()
+                .withEntity(PROMETHEUS, components.metrics().scrape().getBytes(StandardCharsets.UTF_8));
+    }
+}

@@ -1,0 +1,60 @@
+package io.millrace.broker.listener.net;
+
+import akka.actor.ActorRef;
+import akka.actor.ActorSystem;
+import akka.dispatch.Envelope;
+import akka.dispatch.MailboxType;
+import akka.dispatch.MessageQueue;
+import akka.dispatch.ProducesMessageQueue;
+import akka.dispatch.UnboundedMailbox;
+import akka.io.SelectionHandler;
+import akka.io.TcpListener;
+import akka.io.TcpMessage;
+import com.typesafe.config.Config;
+import io.millrace.protocol.net.ChannelHandler;
+import java.util.Optional;
+import scala.Option;
+
+/**
+ * The mailbox of Akka's TCP selectors, which applies {@link ConnectionLimits} to the gRPC, HTTP and Artery ports.
+ *
+ * <p>Akka has no public API for this. Artery accepts any number of connections, and a listener stops accepting for good
+ * once it reaches {@code akka.io.tcp.max-channels}. Every accepted connection passes through this mailbox in an
+ * internal message of Akka 2.8. {@code HostileEnvironmentTest} fails if that changes.
+ */
+public final class ConnectionLimitMailbox implements MailboxType, ProducesMessageQueue<ConnectionLimitMailbox.Queue> {
+    private final Optional<ConnectionLimits> limits;
+
+    /** Called by Akka, which finds this class in {@code reference.conf}. */
+    public ConnectionLimitMailbox(ActorSystem.Settings settings, Config config) {
+        this.limits = settings.setup().get(ConnectionLimits.class);
+    }
+
+    @Override
+    public MessageQueue create(Option<ActorRef> owner, Option<ActorSystem> system) {
+        return limits.isPresent() ? new Queue(limits.get()) : new UnboundedMailbox.MessageQueue();
+    }
+
+    static final class Queue extends UnboundedMailbox.MessageQueue {
+        private static final long serialVersionUID = 1;
+
+        private final transient ConnectionLimits limits;
+
+        Queue(ConnectionLimits limits) {
+            this.limits = limits;
+        }
+
+        @Override
+        public void enqueue(ActorRef receiver, Envelope envelope) {
+            if (envelope.message() instanceof SelectionHandler.WorkerForCommand work
+                    && work.apiCommand() instanceof TcpListener.RegisterIncoming accepted
+                    && !limits.admitAkka(accepted.channel())) {
+                ChannelHandler.closeQuietly(accepted.channel());
+                // The server's stream requested one connection and will never see this one, so repeat its request.
+                work.commander().tell(TcpMessage.resumeAccepting(1), ActorRef.noSender());
+            } else {
+                super.enqueue(receiver, envelope);
+            }
+        }
+    }
+}

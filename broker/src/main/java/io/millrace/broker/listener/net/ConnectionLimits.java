@@ -1,0 +1,121 @@
+package io.millrace.broker.listener.net;
+
+import akka.actor.setup.Setup;
+import io.millrace.broker.config.BrokerSettings;
+import java.nio.channels.SocketChannel;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The limits on the inbound connections of the broker's five ports.
+ *
+ * <p>Each port gets a fixed share of the process's file descriptor limit, 9/16 for all ports together. Connections
+ * therefore cannot use up the descriptors that logs need, and a flood on one port does not affect the other ports. A
+ * connection over the limit is closed right after it is accepted. Thread-safe.
+ */
+public final class ConnectionLimits extends Setup {
+    private static final Logger LOG = LoggerFactory.getLogger(ConnectionLimits.class);
+    private static final long LOG_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    private final BrokerSettings settings;
+    private final Limit grpc;
+    private final Limit nativeClient;
+    private final Limit http;
+    private final Limit cluster;
+    private final Limit replication;
+
+    /**
+     * Creates the limits.
+     *
+     * @param descriptorsMax the file descriptor limit of the process; 0 if it is unknown, which disables the limits
+     */
+    public ConnectionLimits(BrokerSettings settings, long descriptorsMax) {
+        long total = descriptorsMax <= 0 ? Long.MAX_VALUE : descriptorsMax;
+        this.settings = settings;
+        this.grpc = new Limit("millrace.client.port", total / 4);
+        this.nativeClient = new Limit("millrace.client.native-port", total / 8);
+        this.http = new Limit("millrace.http.port", total / 16);
+        this.cluster = new Limit("millrace.cluster.port", total / 16);
+        this.replication = new Limit("millrace.cluster.replication-port", total / 16);
+    }
+
+    /** Counts a new native client connection. Returns false if the caller must close it. */
+    public boolean admitNativeClient(SocketChannel connection) {
+        return nativeClient.admit(connection);
+    }
+
+    /** Counts a new connection to the replication port. Returns false if the caller must close it. */
+    public boolean admitReplication(SocketChannel connection) {
+        return replication.admit(connection);
+    }
+
+    /** Counts a new connection to one of the ports that Akka serves. Returns false if the caller must close it. */
+    boolean admitAkka(SocketChannel connection) {
+        int port = connection.socket().getLocalPort();
+        if (port == settings.clientListener().address().port()) {
+            return grpc.admit(connection);
+        }
+        return (port == settings.http().address().port() ? http : cluster).admit(connection);
+    }
+
+    /** Describes each port that is at its limit. Call it periodically, because it also releases closed connections. */
+    public List<String> reached() {
+        return List.of(grpc, nativeClient, http, cluster, replication).stream()
+                .flatMap(limit -> limit.describeIfReached().stream())
+                .toList();
+    }
+
+    private static final class Limit {
+        private final String setting;
+        private final long connectionsMax;
+        /** Includes connections that were closed since the last call of {@link #removeClosed}. */
+        private final List<SocketChannel> connections = new ArrayList<>();
+
+        private long nextLogNanos = System.nanoTime();
+
+        Limit(String setting, long connectionsMax) {
+            this.setting = setting;
+            this.connectionsMax = connectionsMax;
+        }
+
+        synchronized boolean admit(SocketChannel connection) {
+            if (isFull()) {
+                removeClosed();
+            }
+            if (!isFull()) {
+                connections.add(connection);
+                return true;
+            }
+            long now = System.nanoTime();
+            if (now - nextLogNanos >= 0) {
+                nextLogNanos = now + LOG_INTERVAL_NANOS;
+                LOG.warn(
+                        "Rejecting new connections, such as from {}: {}. Close idle connections or raise ulimit -n",
+                        connection.socket().getRemoteSocketAddress(),
+                        description());
+            }
+            return false;
+        }
+
+        synchronized Optional<String> describeIfReached() {
+            removeClosed();
+            return isFull() ? Optional.of(description()) : Optional.empty();
+        }
+
+        private boolean isFull() {
+            return connections.size() >= connectionsMax;
+        }
+
+        private void removeClosed() {
+            connections.removeIf(connection -> !connection.isOpen());
+        }
+
+        private String description() {
+            return setting + " has " + connectionsMax + " connections, its share of the file descriptor limit";
+        }
+    }
+}

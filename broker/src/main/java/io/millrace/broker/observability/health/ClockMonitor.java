@@ -1,0 +1,124 @@
+package io.millrace.broker.observability.health;
+
+import io.millrace.partition.serialization.SerialName;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.Receive;
+import akka.actor.typed.receptionist.Receptionist;
+import akka.actor.typed.receptionist.ServiceKey;
+import io.millrace.partition.serialization.JacksonSerializable;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * An actor that periodically asks its counterpart on every other broker for the time. A broker that does not respond
+ * within a round is forgotten.
+ */
+public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
+    static final ServiceKey<Command> KEY = ServiceKey.create(Command.class, "millrace-clock");
+    static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
+
+    public sealed interface Command {}
+
+    /**
+     * A request for the time.
+     *
+     * @param askedNanos the sender's monotonic time, which the response echoes
+     */
+    @SerialName("clock.request")
+    record WhatTime(long askedNanos, ActorRef<Command> replyTo) implements Command, JacksonSerializable {}
+
+    /**
+     * The response to a time request.
+     *
+     * @param millis the wall clock time, in milliseconds since the epoch
+     */
+    @SerialName("clock.response")
+    record Time(int brokerId, long millis, long askedNanos) implements Command, JacksonSerializable {}
+
+    private enum Tick implements Command {
+        INSTANCE
+    }
+
+    private record Listing(Set<ActorRef<Command>> monitors) implements Command {}
+
+    private final int brokerId;
+    private final ClusterClock clocks;
+    private final Map<Integer, ClusterClock.Reading> readings = new HashMap<>();
+    private final Set<Integer> respondedInRound = new HashSet<>();
+    private Set<ActorRef<Command>> peers = Set.of();
+
+    /**
+     * Creates the behavior.
+     *
+     * @param clocks receives the readings
+     */
+    public static Behavior<Command> create(int brokerId, ClusterClock clocks) {
+        return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
+            timers.startTimerWithFixedDelay(Tick.INSTANCE, POLL_INTERVAL);
+            return new ClockMonitor(context, brokerId, clocks);
+        }));
+    }
+
+    private ClockMonitor(ActorContext<Command> context, int brokerId, ClusterClock clocks) {
+        super(context);
+        this.brokerId = brokerId;
+        this.clocks = clocks;
+        ActorRef<Receptionist.Listing> listings = context.messageAdapter(
+                Receptionist.Listing.class, listing -> new Listing(listing.getServiceInstances(KEY)));
+        context.getSystem().receptionist().tell(Receptionist.register(KEY, context.getSelf()));
+        context.getSystem().receptionist().tell(Receptionist.subscribe(KEY, listings));
+    }
+
+    @Override
+    public Receive<Command> createReceive() {
+        return newReceiveBuilder()
+                .onMessage(WhatTime.class, this::onTimeRequest)
+                .onMessage(Time.class, this::onTime)
+                .onMessage(Listing.class, this::onListing)
+                .onMessageEquals(Tick.INSTANCE, this::onTick)
+                .build();
+    }
+
+    private Behavior<Command> onTimeRequest(WhatTime message) {
+        message.replyTo().tell(new Time(brokerId, clocks.wallMillis(), message.askedNanos()));
+        return this;
+    }
+
+    private Behavior<Command> onTime(Time message) {
+        long askedMillis = TimeUnit.NANOSECONDS.toMillis(message.askedNanos());
+        readings.put(message.brokerId(), ClusterClock.Reading.of(message.millis(), askedMillis, clocks.monotonicMillis()));
+        respondedInRound.add(message.brokerId());
+        clocks.update(readings);
+        return this;
+    }
+
+    private Behavior<Command> onListing(Listing message) {
+        message.monitors().stream().filter(monitor -> !peers.contains(monitor)).forEach(this::requestTime);
+        peers = message.monitors();
+        return this;
+    }
+
+    private Behavior<Command> onTick() {
+        readings.keySet().retainAll(respondedInRound);
+        respondedInRound.clear();
+        clocks.update(readings);
+        peers.forEach(this::requestTime);
+        return this;
+    }
+
+    private void requestTime(ActorRef<Command> peer) {
+        if (!peer.equals(getContext().getSelf())) {
+            peer.tell(new WhatTime(
+                    TimeUnit.MILLISECONDS.toNanos(clocks.monotonicMillis()),
+                    getContext().getSelf()));
+        }
+    }
+}

@@ -1,0 +1,81 @@
+package io.millrace.broker.observability.metrics;
+
+import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Timer;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.RequestListener;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.PartitionReply;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+
+/** The metrics of the client requests that this broker receives, whichever broker leads the partition. */
+public final class RequestMeters implements RequestListener {
+    private static final double[] LATENCIES_MILLIS = {1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000};
+    private final MeterRegistry registry;
+    private final TopicMeters topics;
+    private final Timer produce;
+    private final Timer fetch;
+    private final LongAdder coordinated = new LongAdder();
+    private final Map<String, LongAdder> errors = new ConcurrentHashMap<>();
+
+    RequestMeters(MeterRegistry registry, TopicMeters topics) {
+        this.registry = registry;
+        this.topics = topics;
+        this.produce = BrokerMetrics.timer(
+                registry,
+                "millrace.produce",
+                "Time from validating a produce request to acknowledging it. Excludes failed requests.",
+                LATENCIES_MILLIS);
+        this.fetch = BrokerMetrics.timer(
+                registry,
+                "millrace.fetch",
+                "Time from validating a partition fetch to responding, including the wait for records.",
+                LATENCIES_MILLIS);
+        FunctionCounter.builder("millrace.group.requests", coordinated, LongAdder::sum)
+                .description("Consumer group requests completed through this broker.")
+                .register(registry);
+    }
+
+    @Override
+    public void onResponse(PartitionTarget target, PartitionRequest request, PartitionReply reply, long nanos) {
+        if (reply instanceof PartitionReply.Produced produced) {
+            TopicMeters.Counters counters = topics.of(target.topic());
+            counters.produceRequests.increment();
+            counters.produceRecords.add(produced.recordCount());
+            counters.produceBytes.add(
+                    request instanceof PartitionRequest.Produce typed ? typed.batches().sizeBytes() : 0);
+            produce.record(nanos, TimeUnit.NANOSECONDS);
+        } else if (reply instanceof PartitionReply.Fetched fetched && request instanceof PartitionRequest.Fetch typed) {
+            TopicMeters.Counters counters = topics.of(target.topic());
+            LogSlice batches = fetched.batches();
+            counters.fetchRequests.increment();
+            if (!batches.isEmpty()) {
+                counters.fetchRecords.add(batches.nextOffset() - Math.max(batches.baseOffset(), typed.offset()));
+                counters.fetchBytes.add(batches.sizeBytes());
+            }
+            fetch.record(nanos, TimeUnit.NANOSECONDS);
+        } else if (request instanceof PartitionRequest.Coordinate) {
+            coordinated.increment();
+        }
+    }
+
+    /** Counts an error that was returned to a client, either for a request or for a part of it. */
+    public void recordError(String reason) {
+        errors.computeIfAbsent(reason, this::registerErrorCounter).increment();
+    }
+
+    private LongAdder registerErrorCounter(String reason) {
+        LongAdder adder = new LongAdder();
+        FunctionCounter.builder("millrace.request.errors", adder, LongAdder::sum)
+                .description(
+                        "Requests and parts of requests that failed, by the reason returned to the client.")
+                .tag("reason", reason)
+                .register(registry);
+        return adder;
+    }
+}

@@ -1,0 +1,217 @@
+package io.millrace.broker.replicas;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.ActorSystem;
+import akka.actor.typed.Behavior;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.storage.ClusterIdentity;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.routing.RequestRouter;
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataStateMachine;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.PartitionActor;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.runtime.RaftActor;
+import io.millrace.partition.raft.runtime.RaftGroup;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.hosting.ReplicaSharding;
+import io.millrace.partition.replica.ReplicaSpec;
+import io.millrace.partition.hosting.ReplicaSupervisor;
+import io.millrace.partition.producer.DedupBounds;
+import io.millrace.protocol.TopicName;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The factory and router for replicas. It creates the behavior of each local replica, either a partition or the
+ * metadata, and routes messages to all replicas through sharding.
+ */
+public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalReplicas {
+    public static final long GROUPS_SEGMENT_BYTES = 4 << 20;
+    private static final int METADATA_PROPOSALS_MAX = 1_000;
+    /** The number of segments in a metadata log of maximum size. The log is truncated by whole segments. */
+    private static final int METADATA_SEGMENTS = 4;
+
+    private final BrokerSettings settings;
+    private final LiveSettings live;
+    private final DataDirectory directory;
+    private final MetadataView view;
+    private final BrokerLiveness liveness;
+    private final ActorRef<LeaderObserved> observer;
+    /** Set after construction, because replicas and sharding depend on each other. */
+    private volatile @Nullable ReplicaSharding sharding;
+
+    public LocalReplicaHost(
+            LiveSettings live,
+            DataDirectory directory,
+            MetadataView view,
+            BrokerLiveness liveness,
+            ActorRef<LeaderObserved> observer) {
+        this.settings = live.get();
+        this.live = live;
+        this.directory = directory;
+        this.view = view;
+        this.liveness = liveness;
+        this.observer = observer;
+    }
+
+    public void start(ActorSystem<?> system, ReplicaContext context) {
+        sharding = ReplicaSharding.init(system, liveness::isAlive, id -> behaviorOf(id, context));
+    }
+
+    @Override
+    public boolean send(ReplicaId to, ReplicaMessage message) {
+        ReplicaSharding ready = sharding;
+        return ready != null && ready.send(to, message);
+    }
+
+    /** Sends a command to the local replica, if the setting {@code follower-read} allows it. */
+    @Override
+    public boolean tell(PartitionTarget partition, PartitionCommand command) {
+        ReplicaId id =
+                new ReplicaId(partition.topic(), partition.topicId(), partition.partition(), settings.brokerId());
+        return live.get().followerRead()
+                && view.current()
+                        .topic(partition.topic())
+                        .filter(topic -> topic.id() == partition.topicId() && isAssignedLocally(topic, id))
+                        .isPresent()
+                && send(id, command);
+    }
+
+    @Override
+    public boolean isReachable(int brokerId) {
+        return liveness.isAlive(brokerId);
+    }
+
+    private Optional<Behavior<ReplicaMessage>> behaviorOf(ReplicaId id, ReplicaContext context) {
+        if (id.equals(MetadataReplica.idOn(settings.brokerId()))) {
+            return directory.cluster().map(cluster -> metadataReplica(id, cluster.identity(), context));
+        }
+        return view.current()
+                .topic(id.topic())
+                .filter(topic -> topic.id() == id.topicId() && isAssignedLocally(topic, id) && isDirectoryRegistered())
+                // Start a sole replica only from current metadata, because it will elect itself.
+                .filter(topic -> view.caughtUp() || otherReplicaCount(topic, id) > 0)
+                .map(topic -> PartitionActor.create(
+                        () -> spec(id, latest(topic)),
+                        () -> live.get().partition(),
+                        contextOf(topic, context),
+                        observer));
+    }
+
+    /**
+     * Returns the latest metadata of the topic, or the argument if the topic was deleted. In that case the replica
+     * stops soon.
+     */
+    private TopicMetadata latest(TopicMetadata topic) {
+        return view.current()
+                .topic(topic.name())
+                .filter(now -> now.id() == topic.id())
+                .orElse(topic);
+    }
+
+    /**
+     * Returns the context for a topic. The groups log gets small segments, so that it can be kept short: each new
+     * coordinator reads all of it.
+     */
+    private static ReplicaContext contextOf(TopicMetadata topic, ReplicaContext context) {
+        return topic.name().equals(TopicName.GROUPS)
+                ? context.withLog(context.log()
+                        .withSegmentBytes(
+                                Math.min(GROUPS_SEGMENT_BYTES, context.log().segmentBytes())))
+                : context;
+    }
+
+    private ReplicaSpec spec(ReplicaId id, TopicMetadata topic) {
+        TopicSettings topicSettings = TopicSettings.of(topic.settings());
+        Retention defaults = live.get().retention();
+        return new ReplicaSpec(
+                id,
+                topic.bootstrapReplicas(id.partition()),
+                // This also holds for a replica that was reassigned away and back. That is safe, because its journal
+                // still has its hard state.
+                topic.bootstrapReplicas(id.partition()).contains(id.brokerId())
+                        && topic.replicas(id.partition()).contains(id.brokerId())
+                        && topic.createdAt(id.partition()) > directory.registeredAt(),
+                otherReplicaCount(topic, id),
+                topicSettings.flush(),
+                new Retention(
+                        topicSettings.retentionMillis().orElse(defaults.maxAgeMillis()),
+                        topicSettings.retentionBytes().orElse(defaults.maxBytes())),
+                topicSettings.minInSyncReplicas(),
+                topicSettings.deduplication().map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())));
+    }
+
+    private static int otherReplicaCount(TopicMetadata topic, ReplicaId id) {
+        return (int) topic.replicas(id.partition()).stream()
+                .filter(broker -> broker != id.brokerId())
+                .count();
+    }
+
+    /**
+     * Returns whether the data directory is registered, and the metadata does not list a different directory for this
+     * broker.
+     */
+    private boolean isDirectoryRegistered() {
+        return directory.isRegistered()
+                && view.current()
+                        .broker(settings.brokerId())
+                        .filter(registered -> !registered.directoryId().equals(directory.directoryId()))
+                        .isEmpty();
+    }
+
+    private boolean isAssignedLocally(TopicMetadata topic, ReplicaId id) {
+        return id.brokerId() == settings.brokerId()
+                && topic.hasPartition(id.partition())
+                && topic.hasReplicaOn(id.brokerId(), id.partition());
+    }
+
+    private Behavior<ReplicaMessage> metadataReplica(ReplicaId id, ClusterIdentity identity, ReplicaContext context) {
+        long logBytesMax = settings.cluster().metadataLogBytesMax();
+        ReplicaContext smallSegments = context.withLog(context.log().withSegmentBytes(logBytesMax / METADATA_SEGMENTS));
+        return ReplicaSupervisor.create(
+                context.monotonicMillis(),
+                () -> {}, // the metadata replica is never deleted
+                lifecycle -> MetadataReplica.create(
+                        settings.brokerId(),
+                        identity.initialVoters(),
+                        () -> liveness.current().ids(),
+                        view,
+                        this,
+                        owner -> RaftActor.create(metadataGroup(id, identity), smallSegments, owner),
+                        METADATA_PROPOSALS_MAX,
+                        logBytesMax));
+    }
+
+    /**
+     * Describes the metadata Raft group. A bootstrap voter may start with an empty log only until it is registered.
+     * After that, an empty log means that data was lost.
+     */
+    private RaftGroup metadataGroup(ReplicaId id, ClusterIdentity identity) {
+        Set<Integer> voters = directory.cluster().orElseThrow().members().voters();
+        return new RaftGroup(
+                id,
+                Membership.ofVoters(
+                        identity.initialVoters().stream().map(NodeId::new).collect(Collectors.toSet())),
+                identity.bootstrapDirectoryIds().contains(directory.directoryId()) && !directory.isRegistered(),
+                voters.size() - (voters.contains(settings.brokerId()) ? 1 : 0),
+                OffsetReader.withoutOffsets(),
+                () -> new MetadataStateMachine(identity.initialVoters()));
+    }
+}

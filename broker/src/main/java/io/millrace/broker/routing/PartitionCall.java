@@ -1,0 +1,81 @@
+package io.millrace.broker.routing;
+
+import akka.actor.typed.ActorRef;
+import io.millrace.broker.api.ApiError;
+import io.millrace.partition.replica.api.PartitionReply;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * A request in flight. Its response is a {@link PartitionReply.Produced}, {@link PartitionReply.Fetched},
+ * {@link PartitionReply.Offsets} or {@link PartitionReply.Coordinated}, depending on the request. It may instead fail
+ * with an {@link io.millrace.broker.api.ApiException}.
+ */
+public final class PartitionCall {
+    private final PartitionTarget target;
+    private final PartitionRequest request;
+    private final long deadlineMillis;
+    private final ActorRef<RequestRouter.Command> router;
+    private final CompletableFuture<PartitionReply> response = new CompletableFuture<>();
+    private volatile boolean cancelled;
+
+    PartitionCall(PartitionTarget target, PartitionRequest request, long deadlineMillis, ActorRef<RequestRouter.Command> router) {
+        this.target = target;
+        this.request = request;
+        this.deadlineMillis = deadlineMillis;
+        this.router = router;
+    }
+
+    public CompletionStage<PartitionReply> response() {
+        return response;
+    }
+
+    /**
+     * Cancels the call and releases its resources. The request may still take effect. A write ends, and stops being
+     * accounted for, only when the router completes it, because its records cannot be removed from mailboxes and
+     * queues.
+     */
+    public void cancel() {
+        if (!response.isDone()) {
+            cancelled = true;
+            if (!hasRecords()) {
+                drop();
+            }
+            router.tell(new RequestRouter.Cancel(this));
+        }
+    }
+
+    boolean hasRecords() {
+        return request instanceof PartitionRequest.Produce;
+    }
+
+    /** Ends the call without a response. */
+    void drop() {
+        response.cancel(false);
+    }
+
+    PartitionTarget target() {
+        return target;
+    }
+
+    public PartitionRequest request() {
+        return request;
+    }
+
+    /** Returns the deadline on the router's clock. */
+    long deadlineMillis() {
+        return deadlineMillis;
+    }
+
+    boolean isCancelled() {
+        return cancelled;
+    }
+
+    void succeed(PartitionReply reply) {
+        response.complete(reply);
+    }
+
+    void fail(ApiError error) {
+        response.completeExceptionally(error.asException());
+    }
+}

@@ -1,0 +1,327 @@
+package io.millrace.broker.storage;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializationFeature;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.InvalidSettingsException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A data directory that this process uses exclusively until it is closed.
+ *
+ * <p>The lock is an operating system lock, so it is released however the process ends. The process id in {@code lock}
+ * serves only for error messages. The directory contains {@code lock} and {@code broker.json}, and the subdirectories
+ * {@code replicas}, {@code journal}, {@code snapshots} and {@code native}, which other components manage.
+ */
+public final class DataDirectory implements AutoCloseable {
+    private static final ObjectMapper JSON = new ObjectMapper()
+            .enable(SerializationFeature.INDENT_OUTPUT)
+            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+    private static final int PID_DIGITS_MAX = 20;
+
+    private final Path path;
+    private final FileChannel lockChannel;
+    private volatile DirectoryMetadata metadata;
+
+    private DataDirectory(Path path, FileChannel lockChannel, DirectoryMetadata metadata) {
+        this.path = path;
+        this.lockChannel = lockChannel;
+        this.metadata = metadata;
+    }
+
+    /**
+     * Creates the directory if necessary, locks it, and checks that it belongs to this broker.
+     *
+     * @throws StartupException if another process has locked the directory, or it cannot be used
+     * @throws InvalidSettingsException if the settings conflict with what the directory records
+     */
+    public static DataDirectory open(BrokerSettings settings) {
+        Path path = settings.dataDir();
+        FileChannel lock = null;
+        try {
+            createDirectories(path);
+            lock = lock(path);
+            Optional<DirectoryMetadata> found = readAndCheck(settings);
+            Set<Integer> voters = settings.cluster().metadataVoters();
+            DirectoryMetadata metadata = found.map(known -> known.withConfiguredVoters(voters))
+                    .orElseGet(() -> DirectoryMetadata.initial(
+                            settings.brokerId(), settings.cluster().name(), voters));
+            if (!found.equals(Optional.of(metadata))) {
+                write(path, metadata);
+            }
+            DataDirectory directory = new DataDirectory(path, lock, metadata);
+            lock = null;
+            return directory;
+        } catch (IOException e) {
+            throw new StartupException(
+                    "cannot use the data directory " + path.toAbsolutePath() + ": " + describe(e), e);
+        } finally {
+            closeQuietly(lock);
+        }
+    }
+
+    /**
+     * Checks the settings against the data directory, if it exists, without locking or changing it.
+     *
+     * @throws StartupException if the directory cannot be read
+     * @throws InvalidSettingsException if the settings contradict what the directory records
+     */
+    public static void check(BrokerSettings settings) {
+        try {
+            readAndCheck(settings);
+        } catch (IOException e) {
+            throw new StartupException(
+                    "cannot read the data directory " + settings.dataDir().toAbsolutePath() + ": " + describe(e), e);
+        }
+    }
+
+    public Path path() {
+        return path;
+    }
+
+    /** Returns the parent directory of the replica logs. */
+    public Path replicas() {
+        return path.resolve("replicas");
+    }
+
+    /** Returns the directory into which native libraries are unpacked. */
+    public Path nativeLibraries() {
+        return path.resolve("native");
+    }
+
+    /** Returns the random id that was generated when the directory was created. */
+    public String directoryId() {
+        return metadata.directoryId();
+    }
+
+    /** Returns the cluster that this directory belongs to, or empty until the broker has bootstrapped or found one. */
+    public Optional<ClusterRecord> cluster() {
+        return Optional.ofNullable(metadata.cluster());
+    }
+
+    /** Returns the id of {@link #cluster()}. */
+    public Optional<String> clusterId() {
+        return cluster().map(cluster -> cluster.identity().clusterId());
+    }
+
+    /** Returns whether the controller has registered this directory, so that it may hold replicas. */
+    public boolean isRegistered() {
+        return metadata.registeredAt() != null;
+    }
+
+    /**
+     * Returns the metadata log index of the registration, or 0. Topics with a larger id were created after this
+     * directory. A missing replica of an older topic counts as lost data.
+     */
+    public long registeredAt() {
+        Long index = metadata.registeredAt();
+        return index == null ? 0 : index;
+    }
+
+    /**
+     * Binds this directory to a cluster, permanently.
+     *
+     * @throws StartupException if the file cannot be written
+     * @throws IllegalStateException if it belongs to a cluster already
+     */
+    public synchronized void bind(ClusterRecord cluster) {
+        if (metadata.cluster() != null) {
+            throw new IllegalStateException("the data directory already belongs to cluster "
+                    + clusterId().orElseThrow());
+        }
+        replace(metadata.withCluster(cluster));
+    }
+
+    /**
+     * Stores this membership if it is newer than the stored one and differs from it.
+     *
+     * @throws StartupException if the file cannot be written
+     */
+    public synchronized void updateMembers(KnownMembers members) {
+        ClusterRecord cluster = metadata.cluster();
+        if (cluster != null && members.supersedes(cluster.members())) {
+            replace(metadata.withCluster(new ClusterRecord(cluster.identity(), members)));
+        }
+    }
+
+    /**
+     * Records the first registration; later calls do nothing.
+     *
+     * @param index the metadata log index of the registration
+     * @throws StartupException if the file cannot be written
+     */
+    public synchronized void register(long index) {
+        if (!isRegistered()) {
+            replace(metadata.registered(index));
+        }
+    }
+
+    private void replace(DirectoryMetadata next) {
+        try {
+            write(path, next);
+        } catch (IOException e) {
+            throw new StartupException("cannot write " + path.resolve("broker.json") + ": " + describe(e), e);
+        }
+        metadata = next;
+    }
+
+    /** Releases the lock. */
+    @Override
+    public void close() {
+        closeQuietly(lockChannel);
+    }
+
+    private static void createDirectories(Path path) throws IOException {
+        try {
+            Files.createDirectories(path);
+        } catch (FileAlreadyExistsException e) {
+            throw new StartupException(
+                    "millrace.data-dir is " + path.toAbsolutePath() + ", which is a file, not a directory", e);
+        }
+    }
+
+    private static FileChannel lock(Path path) throws IOException {
+        Path file = path.resolve("lock");
+        FileChannel channel =
+                FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
+        try {
+            FileLock lock = tryLock(channel);
+            if (lock == null) {
+                throw new StartupException("the data directory " + path.toAbsolutePath() + " is in use by another broker" + pidIn(channel).map(pid -> " (process " + pid + ")").orElse("") + "; stop that broker, or change millrace.data-dir");
+            }
+            channel.truncate(0);
+            channel.write(ByteBuffer.wrap((ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII)));
+            channel.force(false);
+            return channel;
+        } catch (IOException | RuntimeException e) {
+            closeQuietly(channel);
+            throw e;
+        }
+    }
+
+    private static @Nullable FileLock tryLock(FileChannel channel) throws IOException {
+        try {
+            return channel.tryLock();
+        } catch (OverlappingFileLockException e) {
+            return null; // This process already holds the lock.
+        }
+    }
+
+    private static Optional<String> pidIn(FileChannel channel) throws IOException {
+        ByteBuffer buffer = ByteBuffer.allocate(PID_DIGITS_MAX);
+        channel.read(buffer, 0);
+        String text = new String(buffer.array(), 0, buffer.position(), StandardCharsets.US_ASCII).strip();
+        return text.matches("[0-9]+") ? Optional.of(text) : Optional.empty();
+    }
+
+    private static Optional<DirectoryMetadata> readAndCheck(BrokerSettings settings) throws IOException {
+        Path file = settings.dataDir().resolve("broker.json").toAbsolutePath();
+        if (!Files.exists(file)) {
+            return Optional.empty();
+        }
+        String directory = "the data directory " + settings.dataDir().toAbsolutePath();
+        DirectoryMetadata metadata;
+        try {
+            JsonNode json = JSON.readTree(Files.readAllBytes(file));
+            JsonNode version = json.path("formatVersion");
+            if (version.isInt() && version.intValue() != DirectoryMetadata.FORMAT_VERSION) {
+                throw new StartupException(directory + " has format version " + version
+                        + "; this release reads version " + DirectoryMetadata.FORMAT_VERSION
+                        + ". Use the release that wrote it, or an empty directory");
+            }
+            metadata = JSON.treeToValue(json.isObject() ? json : JSON.createObjectNode(), DirectoryMetadata.class);
+        } catch (JsonProcessingException e) {
+            throw new StartupException(
+                    file + " is damaged, so the owner of the data is unknown: " + e.getOriginalMessage(), e);
+        }
+        List<String> conflicts = conflicts(metadata, settings).stream()
+                .map(conflict -> directory + " belongs to " + conflict)
+                .toList();
+        if (!conflicts.isEmpty()) {
+            throw new InvalidSettingsException(conflicts);
+        }
+        return Optional.of(metadata);
+    }
+
+    private static List<String> conflicts(DirectoryMetadata metadata, BrokerSettings settings) {
+        String advice = "; start the broker with its own configuration file, or change millrace.data-dir";
+        List<String> conflicts = new ArrayList<>();
+        if (metadata.brokerId() != settings.brokerId()) {
+            conflicts.add("broker " + metadata.brokerId() + ", but millrace.broker-id is " + settings.brokerId() + advice);
+        }
+        String name = settings.cluster().name();
+        if (!metadata.clusterName().equals(name)) {
+            conflicts.add("a cluster named '" + metadata.clusterName() + "', but millrace.cluster.name is '" + name + "'"
+                    + advice);
+        }
+        ClusterRecord cluster = metadata.cluster();
+        Set<Integer> voters = new TreeSet<>(settings.cluster().metadataVoters());
+        if (cluster != null
+                && !List.of(
+                                metadata.configuredVoters(),
+                                cluster.identity().initialVoters(),
+                                cluster.members().voters())
+                        .contains(voters)) {
+            conflicts.add(
+                    "a cluster with the metadata voters " + cluster.members().voters()
+                            + ", but millrace.cluster.metadata-voters changed from " + metadata.configuredVoters() + " to "
+                            + voters
+                            + ". That setting only bootstraps a new cluster: restore it (is a configuration file missing?), and"
+                            + " change the voters with 'millrace cluster voters'");
+        }
+        return conflicts;
+    }
+
+    /** Replaces {@code broker.json} atomically and durably. */
+    private static void write(Path path, DirectoryMetadata metadata) throws IOException {
+        Path temporary = path.resolve("broker.json.tmp");
+        try (FileChannel channel = FileChannel.open(
+                temporary, StandardOpenOption.CREATE, StandardOpenOption.WRITE, StandardOpenOption.TRUNCATE_EXISTING)) {
+            ByteBuffer bytes = ByteBuffer.wrap(JSON.writeValueAsBytes(metadata));
+            while (bytes.hasRemaining()) {
+                channel.write(bytes);
+            }
+            channel.force(true);
+        }
+        Files.move(temporary, path.resolve("broker.json"), StandardCopyOption.ATOMIC_MOVE);
+        try (FileChannel directory = FileChannel.open(path, StandardOpenOption.READ)) {
+            directory.force(true);
+        }
+    }
+
+    private static String describe(IOException e) {
+        return e instanceof AccessDeniedException
+                ? "permission denied: " + e.getMessage()
+                : String.valueOf(e.getMessage());
+    }
+
+    private static void closeQuietly(@Nullable FileChannel channel) {
+        if (channel != null) {
+            try {
+                channel.close();
+            } catch (IOException e) {
+                // Harmless, because the lock is released when the process ends.
+            }
+        }
+    }
+}

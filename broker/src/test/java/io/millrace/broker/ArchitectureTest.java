@@ -1,0 +1,50 @@
+package io.millrace.broker;
+
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+
+import com.tngtech.archunit.base.DescribedPredicate;
+import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTest;
+import com.tngtech.archunit.lang.ArchRule;
+import io.millrace.broker.storage.DiskMonitor;
+
+/** Architecture rules for the broker's packages. */
+@AnalyzeClasses(packages = "io.millrace.broker", importOptions = ImportOption.DoNotIncludeTests.class)
+class ArchitectureTest {
+
+    @ArchTest
+    static final ArchRule PACKAGES_HAVE_NO_CYCLES =
+            slices().matching("io.millrace.(**)").should().beFreeOfCycles();
+
+    @ArchTest
+    static final ArchRule TOP_LEVEL_PACKAGES_HAVE_NO_CYCLES =
+            slices().matching("io.millrace.broker.(*)..").should().beFreeOfCycles();
+
+    @ArchTest
+    static final ArchRule NOTHING_DEPENDS_ON_THE_ROOT_PACKAGE = noClasses()
+            .that()
+            .resideOutsideOfPackage("io.millrace.broker")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("io.millrace.broker");
+
+    @ArchTest
+    static final ArchRule ONLY_THE_GRPC_LISTENER_USES_PROTOBUF = noClasses()
+            .that()
+            .resideOutsideOfPackage("..broker.listener.grpc")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("io.millrace.protocol.v1", "com.google.protobuf..", "com.google.rpc..");
+
+    @ArchTest
+    static final ArchRule CONFIG_AND_STORAGE_USE_NO_ACTORS_EXCEPT_THE_DISK_MONITOR = noClasses()
+            .that(resideInAnyPackage("..broker.config", "..broker.storage")
+                    .and(DescribedPredicate.not(belongToAnyOf(DiskMonitor.class))))
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("akka.actor..", "akka.cluster..", "akka.stream..", "akka.http..");
+}

@@ -1,0 +1,62 @@
+package io.millrace.broker.cluster;
+
+import static io.millrace.broker.cluster.SampleStatuses.http;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.SettingsLoader;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.broker.cluster.BootstrapService.StatusRequest;
+import io.millrace.broker.cluster.BootstrapService.SupportRequest;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class BootstrapServiceTest {
+    private static final long EXPIRY = BootstrapService.SUPPORT_DURATION.toNanos();
+
+    private final BrokerSettings settings;
+
+    BootstrapServiceTest(@TempDir Path path) {
+        settings = SettingsLoader.load(Optional.empty(), Map.of(), Map.of("millrace.data-dir", path.toString()));
+    }
+
+    @Test
+    void brokerSupportsOneCandidateAtATimeAndOnlyForItsOwnCluster() {
+        try (DataDirectory directory = DataDirectory.open(settings)) {
+            BootstrapService service = new BootstrapService(settings, directory);
+            SupportRequest a = new SupportRequest("a", Optional.empty());
+            SupportRequest b = new SupportRequest("b", Optional.empty());
+
+            assertThat(service.support(a, true, 0)).as("already joined").isFalse();
+            assertThat(service.support(a, false, 0)).isTrue();
+            assertThat(service.support(b, false, EXPIRY - 1)).isFalse();
+            assertThat(service.support(b, false, EXPIRY)).isTrue();
+
+            directory.bind(SampleStatuses.cluster("ours", 0, Set.of(1), 1));
+            assertThat(service.support(b, false, EXPIRY))
+                    .as("a second bootstrap")
+                    .isFalse();
+            assertThat(service.support(new SupportRequest("b", Optional.of("ours")), false, EXPIRY))
+                    .isTrue();
+        }
+    }
+
+    @Test
+    void onlyRequestForThisBrokerIdAndClusterNameIsRemembered() {
+        try (DataDirectory directory = DataDirectory.open(settings)) {
+            BootstrapService service = new BootstrapService(settings, directory);
+
+            service.noteRequest(new StatusRequest("millrace", http(2), OptionalInt.empty()));
+            service.noteRequest(new StatusRequest("millrace", http(3), OptionalInt.of(9)));
+            service.noteRequest(new StatusRequest("blue", http(4), OptionalInt.of(1)));
+            service.noteRequest(new StatusRequest("millrace", http(5), OptionalInt.of(1)));
+
+            assertThat(service.callers()).containsExactly(http(5));
+        }
+    }
+}

@@ -1,0 +1,147 @@
+package io.millrace.broker.cluster;
+
+import static io.millrace.broker.cluster.SampleStatuses.bound;
+import static io.millrace.broker.cluster.SampleStatuses.cluster;
+import static io.millrace.broker.cluster.SampleStatuses.empty;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.millrace.broker.storage.ClusterRecord;
+import io.millrace.broker.cluster.FormationRules.Adopt;
+import io.millrace.broker.cluster.FormationRules.Form;
+import io.millrace.broker.cluster.FormationRules.Join;
+import io.millrace.broker.cluster.FormationRules.Refuse;
+import io.millrace.broker.cluster.FormationRules.Step;
+import io.millrace.broker.cluster.FormationRules.Wait;
+import io.millrace.controller.metadata.Endpoint;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+class FormationRulesTest {
+    private static final Duration DELAY = Duration.ofSeconds(2);
+    private static final Duration LONG = Duration.ofHours(1);
+    private static final ClusterRecord OURS = cluster("ours", 10, Set.of(1, 2, 3), 1, 2, 3);
+    private static final ClusterRecord OTHER = cluster("other", 10, Set.of(7), 7);
+
+    private Set<Integer> seeds = Set.of(1, 2, 3);
+
+    /** Returns the rules for a broker that can reach itself and these peers. */
+    private FormationRules rules(BrokerStatus self, BrokerStatus... peers) {
+        Set<Endpoint> seedAddresses = seeds.stream().map(SampleStatuses::http).collect(Collectors.toSet());
+        Set<Endpoint> contacts = new HashSet<>(seedAddresses);
+        self.cluster()
+                .ifPresent(
+                        known -> contacts.addAll(known.members().httpEndpoints().values()));
+        Map<Endpoint, BrokerStatus> responses =
+                Arrays.stream(peers).collect(Collectors.toMap(BrokerStatus::http, peer -> peer));
+        responses.putIfAbsent(self.http(), self);
+        return new FormationRules(self, !seeds.isEmpty(), seedAddresses, contacts, responses);
+    }
+
+    private Step next(BrokerStatus self, BrokerStatus... peers) {
+        return rules(self, peers).next(LONG, DELAY);
+    }
+
+    private static String refusal(Step step) {
+        return ((Refuse) step).reason();
+    }
+
+    private static String waitReason(Step step) {
+        return ((Wait) step).reason();
+    }
+
+    @Test
+    void brokerWithoutSeedsBootstrapsAfterDelay() {
+        seeds = Set.of();
+        assertThat(rules(empty(1, 1)).next(DELAY.minusMillis(1), DELAY)).isInstanceOf(Wait.class);
+        assertThat(rules(empty(1, 1)).next(DELAY, DELAY)).isEqualTo(new Form());
+    }
+
+    @Test
+    void lowestVoterOfMajorityBootstrapsAfterWaitingForOthers() {
+        FormationRules two = rules(empty(2, 1, 2, 3), empty(3, 1, 2, 3));
+        assertThat(two.next(FormationRules.WAIT_FOR_ALL.minusMillis(1), DELAY)).isInstanceOf(Wait.class);
+        assertThat(two.next(FormationRules.WAIT_FOR_ALL, DELAY)).isEqualTo(new Form());
+        assertThat(next(empty(3, 1, 2, 3), empty(2, 1, 2, 3))).isInstanceOf(Wait.class);
+    }
+
+    @Test
+    void bootstrapNeedsMajorityOfVotersAndOfSeeds() {
+        assertThat(waitReason(next(empty(1, 1)))).contains("no response from host-2:9192, host-3:9192");
+        seeds = Set.of(1, 4, 5);
+        assertThat(next(empty(1, 1, 2, 3), empty(4, 1, 2, 3), empty(5, 1, 2, 3)))
+                .isInstanceOf(Wait.class);
+    }
+
+    @Test
+    void onlyDirectoriesOfSupportingVotersAreRecordedAtBootstrap() {
+        FormationRules rules = rules(empty(1, 1, 2, 3), empty(2, 1, 2, 3), empty(3, 1, 2, 3), empty(4, 1, 2, 3));
+        assertThat(rules.isSupportedBy(List.of(empty(4, 1, 2, 3)))).isFalse();
+        List<BrokerStatus> supporters = List.of(empty(2, 1, 2, 3), empty(4, 1, 2, 3));
+        assertThat(rules.isSupportedBy(supporters)).isTrue();
+        assertThat(rules.newCluster("id", supporters).identity().bootstrapDirectoryIds())
+                .containsExactly("directory-1", "directory-2");
+    }
+
+    @Test
+    void emptyBrokerNeverBootstrapsWhilePeerBelongsToCluster() {
+        assertThat(next(empty(1, 1), empty(2, 1), bound(3, OURS))).isEqualTo(new Adopt(OURS));
+        assertThat(waitReason(next(empty(1, 1), empty(2, 1), bound(3, cluster("ours", 10, Set.of(1), 1, 2, 3)))))
+                .contains("the only metadata voter", "Restore the directory");
+    }
+
+    @Test
+    void emptyBrokerRefusesSeedsThatConflictWithItsConfiguration() {
+        assertThat(refusal(next(empty(1, 1), bound(2, OURS), bound(3, OTHER)))).contains("different clusters");
+        assertThat(refusal(next(empty(1, 1), bound(1, OURS)))).contains("broker id 1 is used by another broker");
+        BrokerStatus named = SampleStatuses.status(2, "blue", Set.of(1), Optional.of(OURS), List.of());
+        assertThat(refusal(next(empty(1, 1), named))).contains("'blue'", "millrace.cluster.name");
+    }
+
+    @Test
+    void brokerJoinsLargestSideOfItsOwnCluster() {
+        seeds = Set.of(2, 3, 7);
+        BrokerStatus larger = bound(3, OURS, 3, 4);
+        assertThat(next(bound(1, OURS), bound(2, OURS, 2), larger, bound(7, OTHER, 7, 8, 9)))
+                .isEqualTo(new Join(larger));
+    }
+
+    @Test
+    void seedOfAnotherClusterStopsOnlyBrokerThatKnowsNoPeers() {
+        seeds = Set.of(7);
+        assertThat(refusal(next(bound(2, cluster("ours", 10, Set.of(2), 2)), bound(7, OTHER, 7))))
+                .contains("cluster ours", "cluster other");
+        assertThat(waitReason(next(bound(2, OURS), bound(7, OTHER, 7)))).contains("belongs to cluster other");
+    }
+
+    @Test
+    void emptyBrokerWithoutSeedsNeitherBootstrapsNorReplacesRegisteredDirectory() {
+        seeds = Set.of();
+        assertThat(refusal(next(empty(1, 1), bound(2, OURS, 2, 3))))
+                .contains("If the configuration file is missing", "set millrace.cluster.seeds to host-2:9192");
+    }
+
+    @Test
+    void dataDirectoryOverridesConfigurationAfterBootstrap() {
+        seeds = Set.of(); // and metadata-voters = [1]
+        assertThat(waitReason(next(bound(1, OURS)))).contains("a majority of the metadata voters [1, 2, 3]");
+        assertThat(next(bound(2, OURS), bound(3, OURS))).isEqualTo(new Form());
+        assertThat(next(bound(1, OURS), empty(2, 1)))
+                .as("broker 2 adopts the id first")
+                .isInstanceOf(Wait.class);
+    }
+
+    @Test
+    void newestCopyOfMembershipIsUsed() {
+        ClusterRecord before = cluster("ours", 5, Set.of(1), 1, 2);
+        ClusterRecord after = cluster("ours", 20, Set.of(3, 4, 5), 1, 2, 3, 4, 5);
+        assertThat(next(bound(1, before))).isEqualTo(new Form());
+        assertThat(next(bound(1, before), bound(2, after))).isInstanceOf(Wait.class);
+    }
+}

@@ -1,0 +1,55 @@
+package io.millrace.broker.cluster;
+
+import io.millrace.broker.storage.ClusterIdentity;
+import io.millrace.broker.storage.ClusterRecord;
+import io.millrace.broker.storage.KnownMembers;
+import io.millrace.controller.metadata.Endpoint;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+
+/** Sample values of {@link BrokerStatus}. */
+final class SampleStatuses {
+    private SampleStatuses() {}
+
+    static Endpoint http(int broker) {
+        return new Endpoint("host-" + broker, 9192);
+    }
+
+    /** Returns a broker with a new data directory. */
+    static BrokerStatus empty(int broker, Integer... configuredVoters) {
+        return status(broker, "millrace", Set.of(configuredVoters), Optional.empty(), List.of());
+    }
+
+    /** Returns a broker of the given cluster, in an Akka cluster with these available members, if any. */
+    static BrokerStatus bound(int broker, ClusterRecord cluster, Integer... members) {
+        List<BrokerStatus.Node> nodes = Arrays.stream(members)
+                .map(id -> new BrokerStatus.Node(id, new Endpoint("host-" + id, 2551), true))
+                .toList();
+        return status(broker, "millrace", Set.of(1), Optional.of(cluster), nodes);
+    }
+
+    static BrokerStatus status(
+            int broker,
+            String name,
+            Set<Integer> voters,
+            Optional<ClusterRecord> cluster,
+            List<BrokerStatus.Node> members) {
+        String node = broker + "-"
+                + cluster.map(record -> record.identity().clusterId()).orElse("new");
+        return new BrokerStatus(node, broker, "directory-" + broker, name, http(broker), voters, cluster, members);
+    }
+
+    static ClusterRecord cluster(String id, long metadataIndex, Set<Integer> voters, Integer... brokers) {
+        return new ClusterRecord(
+                new ClusterIdentity(id, Set.of(1), Set.of("directory-1")),
+                new KnownMembers(
+                        metadataIndex,
+                        voters,
+                        voters,
+                        Arrays.stream(brokers).collect(Collectors.toMap(Function.identity(), SampleStatuses::http))));
+    }
+}

@@ -1,0 +1,61 @@
+package io.millrace.broker.coordinator.group.state;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.OptionalLong;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Runs many random schedules. A failure reports its seed, which {@code new GroupSimulation(seed,
+ * InjectedBug.NONE).run(STEPS)} replays.
+ */
+class GroupSimulationTest {
+    private static final int STEPS = 4_000;
+    private static final int SEEDS = Integer.getInteger("millrace.groups.seeds", 200);
+
+    @Test
+    void partitionsHaveOneOwnerAndOffsetsAdvanceUnderFaults() {
+        int rebalances = 0;
+        int failovers = 0;
+        int commits = 0;
+        for (long seed = 1; seed <= SEEDS; seed++) {
+            GroupSimulation simulation = new GroupSimulation(seed, InjectedBug.NONE);
+            try {
+                simulation.run(STEPS);
+            } catch (AssertionError | RuntimeException e) {
+                throw new AssertionError("seed " + seed, e);
+            }
+            rebalances += simulation.members.rebalances;
+            failovers += simulation.failovers;
+            commits += simulation.members.commits;
+        }
+        // Check that the runs exercised enough events to be meaningful.
+        assertThat(rebalances).isGreaterThan(10 * SEEDS);
+        assertThat(failovers).isGreaterThan(2 * SEEDS);
+        assertThat(commits).isGreaterThan(50 * SEEDS);
+    }
+
+    /** The rarest bug appears in about one of 100 seeds, so many more are tried. The search stops at the first hit. */
+    @ParameterizedTest
+    @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    void everyInjectedBugIsDetected(InjectedBug bug) {
+        OptionalLong found = LongStream.rangeClosed(1, 10L * SEEDS)
+                .filter(seed -> violatesInvariant(seed, bug))
+                .findFirst();
+
+        System.out.printf("%s: %s%n", bug, found);
+        assertThat(found).as("a seed that exposes %s", bug).isPresent();
+    }
+
+    private static boolean violatesInvariant(long seed, InjectedBug bug) {
+        try {
+            new GroupSimulation(seed, bug).run(STEPS);
+            return false;
+        } catch (SimulatedMembers.InvariantViolation expected) {
+            return true;
+        }
+    }
+}

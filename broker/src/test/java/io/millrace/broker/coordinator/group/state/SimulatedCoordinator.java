@@ -1,0 +1,93 @@
+package io.millrace.broker.coordinator.group.state;
+
+import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/**
+ * A model of {@code GroupCoordinator} around the real {@link GroupStateMachine}. It responds only after a decision is
+ * committed. The owning simulation writes the pending records.
+ */
+final class SimulatedCoordinator {
+    /**
+     * A decision that waits for its commit.
+     *
+     * @param respond run when these and all earlier records are committed
+     */
+    record PendingDecision(List<CoordinatorRecord> records, Runnable respond) {}
+
+    /** The time after which a deposed coordinator has noticed it, with the default Raft settings. */
+    static final int DEPOSED_MILLIS_MAX = 4_500;
+
+    final GroupStateMachine machine;
+    /** The uncommitted decisions, in order. */
+    final ArrayDeque<PendingDecision> pending = new ArrayDeque<>();
+
+    private final InjectedBug bug;
+    private final LongSupplier clock;
+    private TopicsSnapshot topics = TopicsSnapshot.NONE;
+
+    /**
+     * Creates a coordinator.
+     *
+     * @param table the state loaded from the log; this coordinator takes ownership of it
+     */
+    SimulatedCoordinator(GroupTable table, LongSupplier clock, InjectedBug bug) {
+        this.bug = bug;
+        this.clock = clock;
+        long since = clock.getAsLong() - (bug == InjectedBug.FORGETS_SESSIONS ? SimulatedMembers.SESSION : 0);
+        machine = new GroupStateMachine(
+                table,
+                AssignorRegistry.builtIn(),
+                new GroupStateMachine.Limits(100, 100, 7 * 24 * 3_600_000L, DEPOSED_MILLIS_MAX),
+                since);
+    }
+
+    /** Handles the passage of time and the current topics. */
+    void tick(TopicsSnapshot now) {
+        if (!now.hasSameTopics(topics)) {
+            topics = now;
+            decide(machine.topicsChanged(now, clock.getAsLong()), reply -> {});
+        }
+        if (machine.nextDeadlineMillis().orElse(Long.MAX_VALUE) <= clock.getAsLong()) {
+            decide(machine.expire(clock.getAsLong()), reply -> {});
+        }
+    }
+
+    void handle(GroupCommand command, Consumer<GroupReply> replyTo) {
+        decide(machine.handle(withBug(command), clock.getAsLong()), replyTo);
+    }
+
+    private void decide(GroupStateMachine.Decision decision, Consumer<GroupReply> replyTo) {
+        Runnable respond = () -> replyTo.accept(decision.reply());
+        if (bug == InjectedBug.ANSWERS_BEFORE_COMMIT) {
+            respond.run();
+            pending.add(new PendingDecision(decision.records(), () -> {}));
+        } else if (decision.records().isEmpty() && pending.isEmpty()) {
+            respond.run();
+        } else {
+            pending.add(new PendingDecision(decision.records(), respond));
+        }
+    }
+
+    private GroupCommand withBug(GroupCommand command) {
+        Optional<Member> member = command instanceof GroupCommand.Heartbeat heartbeat
+                ? machine.table().group(heartbeat.group()).flatMap(group -> group.member(heartbeat.memberId()))
+                : Optional.empty();
+        if (command instanceof GroupCommand.Heartbeat h && member.isPresent() && h.epoch() > 0) {
+            return new GroupCommand.Heartbeat(
+                    h.group(),
+                    h.memberId(),
+                    bug == InjectedBug.IGNORES_EPOCHS ? member.get().epoch() : h.epoch(),
+                    h.membership(),
+                    bug == InjectedBug.DOES_NOT_WAIT_FOR_OWNERS ? Set.of() : h.owned());
+        } else if (command instanceof GroupCommand.Commit c && bug == InjectedBug.LETS_OFFSETS_GO_BACK) {
+            return new GroupCommand.Commit(c.group(), c.memberId(), c.epoch(), c.offsets(), true);
+        }
+        return command;
+    }
+}

@@ -1,0 +1,403 @@
+package io.millrace.broker.listener.grpc;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.rpc.ErrorInfo;
+import com.google.rpc.RetryInfo;
+import io.grpc.Status.Code;
+import io.millrace.broker.api.ApiError;
+import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.protocol.record.Compression;
+import io.millrace.protocol.record.CompressionTypes;
+import io.millrace.protocol.v1.Error;
+import io.millrace.protocol.v1.ErrorReason;
+import io.millrace.protocol.v1.Rejections;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Tests the error contract in {@code errors.proto}, row by row. */
+class GrpcErrorsTest {
+    private record Row(ApiError apiError, Code code, ErrorReason reason, boolean retry, Set<String> data) {}
+
+    private static Row row(ApiError apiError, Code code, ErrorReason reason, boolean retry, String... data) {
+        return new Row(apiError, code, reason, retry, Set.of(data));
+    }
+
+    static List<Row> table() {
+        Optional<String> none = Optional.empty();
+        return List.of(
+                row(new ApiError.UnknownTopic("t"), Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, false, "topic"),
+                row(
+                        new ApiError.LeaderNotTransferred("t", 3, 2, TransferFailure.BEHIND),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.LEADER_NOT_TRANSFERRED,
+                        false,
+                        "topic",
+                        "partition",
+                        "broker",
+                        "problem"),
+                row(
+                        new ApiError.UnknownPartition("t", 3, 2),
+                        Code.NOT_FOUND,
+                        ErrorReason.UNKNOWN_PARTITION,
+                        false,
+                        "topic",
+                        "partition",
+                        "partitions"),
+                row(
+                        new ApiError.OffsetOutOfRange("t", 0, 9, 1, 5),
+                        Code.OUT_OF_RANGE,
+                        ErrorReason.OFFSET_OUT_OF_RANGE,
+                        false,
+                        "offset",
+                        "earliest_offset",
+                        "latest_offset"),
+                row(
+                        new ApiError.MessageTooLarge("record 0", 2, 1),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.MESSAGE_TOO_LARGE,
+                        false,
+                        "size_bytes",
+                        "limit_bytes"),
+                row(
+                        new ApiError.InvalidRecord(3, new ApiError.InvalidRequest("f", "wrong")),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.INVALID_REQUEST,
+                        false,
+                        "field",
+                        "record_index"),
+                row(new ApiError.UnknownBroker(9), Code.NOT_FOUND, ErrorReason.UNKNOWN_BROKER, false, "broker"),
+                row(
+                        new ApiError.ReassignmentRefused("no"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.REASSIGNMENT_REFUSED,
+                        false,
+                        "problem"),
+                row(
+                        new ApiError.VoterChangeRefused("no"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.VOTER_CHANGE_REFUSED,
+                        false,
+                        "problem"),
+                row(
+                        new ApiError.InconsistentClusterId("a", "b"),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.INCONSISTENT_CLUSTER_ID,
+                        false,
+                        "expected_cluster_id",
+                        "cluster_id"),
+                row(new ApiError.EmptyBatch(), Code.INVALID_ARGUMENT, ErrorReason.EMPTY_BATCH, false),
+                row(
+                        new ApiError.CompressionNotAllowed(Compression.GZIP, CompressionTypes.of("none,lz4")),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.COMPRESSION_NOT_ALLOWED,
+                        false,
+                        "compression",
+                        "allowed"),
+                row(
+                        new ApiError.CorruptBatch("bad", 7),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.CORRUPT_BATCH,
+                        false,
+                        "problem",
+                        "position"),
+                row(
+                        new ApiError.MessagesRejected(new TreeMap<>(
+                                Map.of(9, new ApiError.EmptyBatch(), 2, new ApiError.InvalidRequest("f", "wrong")))),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.INVALID_REQUEST,
+                        false,
+                        "field"),
+                row(
+                        new ApiError.InvalidRequest("f", "wrong"),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.INVALID_REQUEST,
+                        false,
+                        "field"),
+                row(
+                        new ApiError.UnknownProducer("t", 0, 7),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.UNKNOWN_PRODUCER,
+                        false,
+                        "topic",
+                        "partition",
+                        "producer_id"),
+                row(
+                        new ApiError.ProducerFenced("t", 0, 7, 1, 2),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.PRODUCER_FENCED,
+                        false,
+                        "topic",
+                        "partition",
+                        "producer_id",
+                        "epoch",
+                        "current_epoch"),
+                row(
+                        new ApiError.OutOfOrderSequence("t", 0, 7, 9, 5),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.OUT_OF_ORDER_SEQUENCE,
+                        false,
+                        "topic",
+                        "partition",
+                        "producer_id",
+                        "sequence",
+                        "expected_sequence"),
+                row(
+                        new ApiError.DuplicateTooOld("t", 0, 7, 9),
+                        Code.ALREADY_EXISTS,
+                        ErrorReason.DUPLICATE_TOO_OLD,
+                        false,
+                        "topic",
+                        "partition",
+                        "producer_id",
+                        "sequence"),
+                row(
+                        new ApiError.InvalidTopicName("/", "bad"),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.INVALID_TOPIC_NAME,
+                        false,
+                        "topic"),
+                row(
+                        new ApiError.InvalidPartitions(0, 10),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.INVALID_PARTITIONS,
+                        false,
+                        "partitions",
+                        "limit"),
+                row(
+                        new ApiError.InvalidReplicationFactor(-1, 3),
+                        Code.INVALID_ARGUMENT,
+                        ErrorReason.INVALID_REPLICATION_FACTOR,
+                        false,
+                        "replication_factor",
+                        "brokers"),
+                row(
+                        new ApiError.TooFewBrokers(4, 3),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.INVALID_REPLICATION_FACTOR,
+                        false,
+                        "replication_factor",
+                        "brokers"),
+                row(
+                        new ApiError.TopicAlreadyExists("t"),
+                        Code.ALREADY_EXISTS,
+                        ErrorReason.TOPIC_ALREADY_EXISTS,
+                        false,
+                        "topic"),
+                row(
+                        new ApiError.NoLeader("t", 0, OptionalInt.empty(), none),
+                        Code.UNAVAILABLE,
+                        ErrorReason.NO_LEADER,
+                        true,
+                        "topic",
+                        "partition"),
+                row(
+                        new ApiError.NoLeader("t", 0, OptionalInt.of(2), Optional.of("h:1")),
+                        Code.UNAVAILABLE,
+                        ErrorReason.NO_LEADER,
+                        true,
+                        "topic",
+                        "partition",
+                        "leader",
+                        "leader_address"),
+                row(
+                        new ApiError.OutcomeUnknown("t", OptionalInt.of(0), "why"),
+                        Code.UNAVAILABLE,
+                        ErrorReason.OUTCOME_UNKNOWN,
+                        false,
+                        "topic",
+                        "partition"),
+                row(
+                        new ApiError.OutcomeUnknown("t", OptionalInt.empty(), "why"),
+                        Code.UNAVAILABLE,
+                        ErrorReason.OUTCOME_UNKNOWN,
+                        false,
+                        "topic"),
+                row(
+                        new ApiError.Overloaded("full", 5),
+                        Code.RESOURCE_EXHAUSTED,
+                        ErrorReason.OVERLOADED,
+                        true,
+                        "limit_bytes"),
+                row(
+                        new ApiError.ControllerUnavailable("no"),
+                        Code.UNAVAILABLE,
+                        ErrorReason.CONTROLLER_UNAVAILABLE,
+                        true),
+                row(new ApiError.BrokerNotReady(List.of("x")), Code.UNAVAILABLE, ErrorReason.BROKER_NOT_READY, true),
+                row(
+                        new ApiError.DiskFull("t", 0),
+                        Code.RESOURCE_EXHAUSTED,
+                        ErrorReason.DISK_FULL,
+                        true,
+                        "topic",
+                        "partition"),
+                row(
+                        new ApiError.NotEnoughReplicas("t", 0, 1, 2),
+                        Code.UNAVAILABLE,
+                        ErrorReason.NOT_ENOUGH_REPLICAS,
+                        true,
+                        "topic",
+                        "partition",
+                        "in_sync",
+                        "required"),
+                row(
+                        new ApiError.ReplicaFailed("t", 0, "disk"),
+                        Code.UNAVAILABLE,
+                        ErrorReason.REPLICA_FAILED,
+                        false,
+                        "topic",
+                        "partition",
+                        "problem"),
+                row(new ApiError.RequestTimedOut(), Code.DEADLINE_EXCEEDED, ErrorReason.REQUEST_TIMED_OUT, true),
+                row(new ApiError.UnknownGroup("g"), Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, false, "group"),
+                row(
+                        new ApiError.UnknownMember("g", "m"),
+                        Code.NOT_FOUND,
+                        ErrorReason.UNKNOWN_MEMBER,
+                        false,
+                        "group",
+                        "member_id"),
+                row(
+                        new ApiError.FencedMemberEpoch("g", "m", 3, 4),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.FENCED_MEMBER_EPOCH,
+                        false,
+                        "group",
+                        "member_id",
+                        "member_epoch",
+                        "current_epoch"),
+                row(
+                        new ApiError.InstanceIdInUse("g", "i", "m"),
+                        Code.ALREADY_EXISTS,
+                        ErrorReason.INSTANCE_ID_IN_USE,
+                        false,
+                        "group",
+                        "instance_id",
+                        "member_id"),
+                row(
+                        new ApiError.GroupNotEmpty("g", 2),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.GROUP_NOT_EMPTY,
+                        false,
+                        "group",
+                        "members"),
+                row(
+                        new ApiError.PartitionNotOwned("g", "m", "t", 0),
+                        Code.FAILED_PRECONDITION,
+                        ErrorReason.PARTITION_NOT_OWNED,
+                        false,
+                        "group",
+                        "member_id",
+                        "topic",
+                        "partition"),
+                row(
+                        new ApiError.OffsetBeyondLogEnd("t", 0, 9, 5),
+                        Code.OUT_OF_RANGE,
+                        ErrorReason.OFFSET_BEYOND_LOG_END,
+                        false,
+                        "topic",
+                        "partition",
+                        "offset",
+                        "latest_offset"),
+                row(
+                        new ApiError.CoordinatorUnavailable("no leader"),
+                        Code.UNAVAILABLE,
+                        ErrorReason.COORDINATOR_UNAVAILABLE,
+                        true,
+                        "problem"),
+                row(
+                        new ApiError.GroupFull("g", 7),
+                        Code.RESOURCE_EXHAUSTED,
+                        ErrorReason.GROUP_FULL,
+                        false,
+                        "group",
+                        "limit"),
+                row(
+                        new ApiError.TooManyGroups("g", 7),
+                        Code.RESOURCE_EXHAUSTED,
+                        ErrorReason.TOO_MANY_GROUPS,
+                        false,
+                        "group",
+                        "limit"),
+                row(new ApiError.InternalServerError("a1"), Code.INTERNAL, ErrorReason.INTERNAL_ERROR, false, "incident"));
+    }
+
+    @ParameterizedTest
+    @MethodSource("table")
+    void trailersMatchContract(Row row) throws InvalidProtocolBufferException {
+        var trailers = GrpcErrors.trailers(row.apiError());
+        com.google.rpc.Status details = com.google.rpc.Status.parseFrom(trailers.getMetadata()
+                .getBinary(GrpcErrors.DETAILS_TRAILER)
+                .orElseThrow()
+                .toArray());
+        ErrorInfo info = details.getDetails(0).unpack(ErrorInfo.class);
+        boolean retry = details.getDetailsList().stream().anyMatch(any -> any.is(RetryInfo.class));
+
+        assertThat(trailers.getStatus().getCode()).isEqualTo(row.code());
+        assertThat(trailers.getStatus().getDescription()).isNotBlank();
+        assertThat(details.getCode()).isEqualTo(row.code().value());
+        assertThat(info.getDomain()).isEqualTo("millrace");
+        assertThat(info.getReason()).isEqualTo(row.reason().name());
+        assertThat(info.getMetadataMap().keySet()).isEqualTo(row.data());
+        assertThat(retry).isEqualTo(row.retry());
+    }
+
+    @ParameterizedTest
+    @MethodSource("table")
+    void embeddedErrorMatchesContract(Row row) {
+        Error error = GrpcErrors.toErrorMessage(row.apiError());
+
+        assertThat(error.getStatusCode()).isEqualTo(row.code().value());
+        assertThat(error.getReason()).isEqualTo(row.reason());
+        assertThat(error.getMessage()).isNotBlank();
+        assertThat(error.getMetadataMap().keySet()).isEqualTo(row.data());
+        assertThat(error.getRetryDelayMillis() > 0).isEqualTo(row.retry());
+    }
+
+    @Test
+    void onlyFirstRejectionsAreListed() {
+        TreeMap<Integer, ApiError> errors = new TreeMap<>();
+        for (int i = 0; i < 1_000; i++) {
+            errors.put(3 * i, new ApiError.CorruptBatch("x".repeat(100), i));
+        }
+        Rejections rejections =
+                GrpcErrors.toErrorMessage(new ApiError.MessagesRejected(errors)).getRejections();
+        var trailers = GrpcErrors.trailers(new ApiError.MessagesRejected(errors));
+
+        assertThat(rejections.getCount()).isEqualTo(1_000);
+        assertThat(rejections.getFirstList())
+                .extracting(rejection -> rejection.getIndex())
+                .startsWith(0, 3, 6)
+                .hasSize(10);
+        assertThat(trailers.getMetadata()
+                        .getBinary(GrpcErrors.DETAILS_TRAILER)
+                        .orElseThrow()
+                        .size())
+                .isLessThan(8 * 1024 * 3 / 4);
+    }
+
+    @Test
+    void tableCoversEveryErrorAndReason() {
+        Set<Class<?>> errorTypes =
+                table().stream().map(row -> row.apiError().getClass()).collect(Collectors.toSet());
+        Set<ErrorReason> reasons = table().stream().map(Row::reason).collect(Collectors.toSet());
+
+        assertThat(errorTypes).containsExactlyInAnyOrder(ApiError.class.getPermittedSubclasses());
+        assertThat(reasons)
+                .containsExactlyInAnyOrderElementsOf(Arrays.stream(ErrorReason.values())
+                        .filter(reason ->
+                                reason != ErrorReason.UNRECOGNIZED && reason != ErrorReason.ERROR_REASON_UNSPECIFIED)
+                        .toList());
+    }
+}

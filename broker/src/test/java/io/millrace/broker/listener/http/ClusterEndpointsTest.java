@@ -1,0 +1,58 @@
+package io.millrace.broker.listener.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.http.javadsl.model.HttpEntity;
+import io.millrace.broker.OpenApi;
+import io.millrace.broker.routing.ActiveReassignment;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.metadata.ReassignmentCause;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import org.junit.jupiter.api.Test;
+
+class ClusterEndpointsTest {
+    private static final ActiveReassignment REASSIGNMENT = new ActiveReassignment(
+            "orders", 0, List.of(1, 2), List.of(1, 3), ReassignmentCause.DRAIN, "orders-0 has no leader");
+
+    @Test
+    void allReassignmentsAreCountedAndOnlyFirstAreListed() {
+        ClusterEndpoints.ActiveReassignments shown = ClusterEndpoints.ActiveReassignments.of(Collections.nCopies(101, REASSIGNMENT));
+
+        assertThat(shown.count()).isEqualTo(101);
+        assertThat(shown.moves()).hasSize(100).containsOnly(REASSIGNMENT);
+    }
+
+    @Test
+    void controllerResponseWithReassignmentsMatchesSpecification() throws Exception {
+        Instant now = Instant.parse("2026-12-18T15:00:00Z");
+        ControllerReply.Description controller = new ControllerReply.Description(
+                1,
+                "ACTIVE",
+                3,
+                Optional.of(now),
+                0,
+                1,
+                1,
+                "even enough",
+                "even enough",
+                List.of(new ControllerReply.Decision(now, 3, "drain broker 2", "1 move")));
+        ClusterEndpoints.ControllerPage page =
+                new ClusterEndpoints.ControllerPage(3, OptionalInt.of(1), ClusterEndpoints.ActiveReassignments.of(List.of(REASSIGNMENT)), controller);
+
+        HttpEntity.Strict entity = (HttpEntity.Strict) Json.ok(page).entity();
+        new OpenApi(specification()).checkSchema("Controller", entity.getData().utf8String());
+    }
+
+    private static String specification() throws Exception {
+        try (InputStream in = Objects.requireNonNull(ClusterEndpoints.class.getResourceAsStream("/io/millrace/broker/listener/http/openapi.yaml"))) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+}

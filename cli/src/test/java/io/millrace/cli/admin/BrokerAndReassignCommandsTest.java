@@ -1,0 +1,240 @@
+package io.millrace.cli.admin;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.cli.MillraceCli;
+import io.millrace.cli.support.CliException;
+import io.millrace.cli.support.Console;
+import io.millrace.cli.support.ExitStatus;
+import io.millrace.client.admin.BrokerConfig;
+import io.millrace.client.admin.BrokerListing;
+import io.millrace.client.admin.ReassignmentPlan;
+import io.millrace.client.admin.PartitionReassignment;
+import io.millrace.client.admin.ReplicaRebalancePlan;
+import io.millrace.client.common.HostPort;
+import io.millrace.protocol.TopicPartition;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class BrokerAndReassignCommandsTest {
+    private static final int MIB = 1 << 20;
+
+    private static String errorOf(String... args) {
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        int status = MillraceCli.run(
+                new Console(
+                        new ByteArrayInputStream(new byte[0]),
+                        new ByteArrayOutputStream(),
+                        new PrintStream(err, true, UTF_8),
+                        Map.of(),
+                        false),
+                args);
+        assertThat(status).isEqualTo(ExitStatus.USAGE);
+        return err.toString(UTF_8);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"orders", "orders:", ":0", "orders:x", "orders:-1", "a/b:0"})
+    void reassignRejectsMalformedPartitionArguments(String partition) {
+        assertThat(errorOf("topic", "reassign", partition, "--to", "1"))
+                .contains("invalid partition '" + partition + "': expected TOPIC:PARTITION, for example orders:0");
+    }
+
+    @Test
+    void reassignRequiresExactlyOneAction() {
+        String expected =
+                "expected TOPIC:PARTITION with --to or --cancel, TOPIC with --replication-factor, or no arguments";
+        assertThat(errorOf("topic", "reassign", "orders:0")).contains(expected);
+        assertThat(errorOf("topic", "reassign", "orders:0", "--to", "1", "--cancel"))
+                .contains(expected);
+        assertThat(errorOf("topic", "reassign", "--cancel")).contains(expected);
+        assertThat(errorOf("topic", "reassign", "--replication-factor", "3")).contains(expected);
+        assertThat(errorOf("topic", "reassign", "orders", "--replication-factor", "3", "--to", "1"))
+                .contains(expected);
+        assertThat(errorOf("topic", "reassign", "orders:0", "--to", "one")).contains("--to");
+    }
+
+    @Test
+    void drainRequiresANumericBrokerId() {
+        assertThat(errorOf("broker", "drain")).contains("BROKER");
+        assertThat(errorOf("broker", "drain", "three")).contains("three");
+    }
+
+    @Test
+    void brokerWithoutASubcommandPrintsHelp() {
+        assertThat(errorOf("broker")).contains("Usage: millrace broker", "start", "list", "drain");
+        assertThat(errorOf("broker", "start")).contains("run by the launcher: bin/millrace broker start");
+    }
+
+    @Test
+    void configChangesRequireExactlyOneScope() {
+        assertThat(errorOf("broker", "config")).contains("describe, set or unset");
+        assertThat(errorOf("broker", "config", "set", "a=1")).contains("--broker", "--all");
+        assertThat(errorOf("broker", "config", "set", "--all", "--broker", "1", "a=1"))
+                .contains("mutually exclusive");
+        assertThat(errorOf("broker", "config", "set", "--all")).contains("NAME=VALUE");
+        assertThat(errorOf("broker", "config", "set", "--all", "a")).contains("a");
+        assertThat(errorOf("broker", "config", "unset", "--broker", "1")).contains("NAME");
+    }
+
+    @Test
+    void configDescribeShowsTheSourceOfEachSetting() {
+        BrokerConfig config = new BrokerConfig(
+                2,
+                List.of(
+                        new BrokerConfig.Setting("millrace.client.port", "9093", "FILE", "b.conf:3", false),
+                        new BrokerConfig.Setting("millrace.max-message-size", "5", "DEFAULT", "", true)),
+                Map.of(OptionalInt.of(2), new TreeMap<>(Map.of("retention-time", "7 days"))));
+        assertThat(ConfigCommands.Describe.settings(config).toString())
+                .isEqualTo(
+                        """
+                        SETTING                    VALUE  ORIGIN   LOCATION  CHANGE
+                        millrace.client.port       9093   FILE     b.conf:3  restart
+                        millrace.max-message-size  5      DEFAULT  -         live
+                        """);
+        assertThat(ConfigCommands.Describe.overrides(config, true))
+                .isEqualTo("no cluster-wide dynamic overrides are set\n");
+        assertThat(ConfigCommands.Describe.overrides(config, false))
+                .isEqualTo(
+                        """
+                        SCOPE     SETTING         VALUE
+                        broker 2  retention-time  7 days
+                        """);
+    }
+
+    @Test
+    void configUnsetReportsWhetherAnythingChanged() {
+        List<String> names = List.of("retention-time", "reassignment.max-per-broker");
+        assertThat(ConfigCommands.Unset.format(true, OptionalInt.of(2), names))
+                .isEqualTo("unset for broker 2: retention-time, reassignment.max-per-broker\n");
+        assertThat(ConfigCommands.Unset.format(false, OptionalInt.empty(), names))
+                .isEqualTo("nothing to unset for all brokers: retention-time, reassignment.max-per-broker;" + " list the overrides with 'millrace broker config describe'\n");
+    }
+
+    @Test
+    void blockedReasonIsReportedOnceAndOnlyIfItPersists() {
+        BlockedReasonFilter filter = new BlockedReasonFilter();
+        assertThat(filter.update("no leader")).isEmpty();
+        assertThat(filter.update("")).as("a brief election").isEmpty();
+        assertThat(filter.update("no leader")).isEmpty();
+        assertThat(filter.update("no leader")).contains("no leader");
+        assertThat(filter.update("no leader")).as("told").isEmpty();
+        assertThat(filter.update("")).isEmpty();
+        assertThat(filter.update("no leader")).isEmpty();
+        assertThat(filter.update("no leader")).as("again").isPresent();
+    }
+
+    @Test
+    void reassignmentTableShowsTheBlockedReason() {
+        assertThat(ReassignCommand.table(List.of(
+                        new PartitionReassignment(
+                                new TopicPartition("orders", 0),
+                                List.of(1, 2),
+                                List.of(1, 3),
+                                PartitionReassignment.Cause.REQUESTED,
+                                ""),
+                        new PartitionReassignment(
+                                new TopicPartition("orders", 1),
+                                List.of(2, 1),
+                                List.of(3, 1),
+                                PartitionReassignment.Cause.DRAIN,
+                                "orders-1 has no leader"))))
+                .isEqualTo(
+                        "PARTITION  ON   TO   CAUSE      BLOCKED BY\n" + "orders-0   1,2  1,3  requested  -\n" + "orders-1   2,1  3,1  drain      orders-1 has no leader\n");
+    }
+
+    @Test
+    void brokerListShowsDrainProgressAndBlockedReason() {
+        List<BrokerListing> brokers = List.of(
+                listing(1, false, 7, ""), listing(2, true, 3, "orders-0 has no leader"), listing(3, true, 0, ""));
+        assertThat(BrokerCommands.ListAll.table(brokers))
+                .isEqualTo(
+                        """
+                        BROKER  CLIENT     STATE                 RACK  REPLICAS  LEADERS  MOVING  METADATA
+                        1       host:9092  up                    -     7         0        0       votes
+                        2       host:9092  up, draining: 3 left  -     3         0        0       votes
+                        3       host:9092  up, drained           -     0         0        0       votes
+                        """);
+        assertThat(BrokerCommands.blockedDrains(brokers)).isEqualTo("the drain of broker 2 is blocked: orders-0 has no leader\n");
+    }
+
+    @Test
+    void waitingForADrainFailsIfItIsCancelled() {
+        assertThat(BrokerCommands.isDraining(listing(3, false, 6, ""), false))
+                .as("the responding broker does not know about the drain yet")
+                .isFalse();
+        assertThat(BrokerCommands.isDraining(listing(3, true, 6, ""), false)).isTrue();
+        assertThatThrownBy(() -> BrokerCommands.isDraining(listing(3, false, 6, ""), true))
+                .isInstanceOf(CliException.class)
+                .hasMessage(
+                        "the drain of broker 3 was cancelled with 'millrace broker undrain'; it still hosts 6 replicas");
+    }
+
+    @Test
+    void waitingForAReassignmentFailsIfItEndsOnOtherBrokers() {
+        TopicPartition moved = new TopicPartition("orders", 0);
+        assertThat(ReassignCommand.problemWith(moved, List.of(3, 4), List.of(3, 4)))
+                .isEmpty();
+        assertThat(ReassignCommand.problemWith(moved, List.of(3, 4), List.of(1, 3)))
+                .contains("orders-0 is on brokers 1,3 instead of 3,4: the reassignment was cancelled or replaced");
+    }
+
+    @Test
+    void drainedVoterIsNotSafeToStopIfTheQuorumNeedsIt() {
+        List<BrokerListing> all = List.of(voter(1, true), voter(2, true), voter(3, true));
+        assertThat(BrokerCommands.quorumWarning(all, 3)).isEmpty();
+        List<BrokerListing> oneDown = List.of(voter(1, false), voter(2, true), voter(3, true));
+        assertThat(BrokerCommands.quorumWarning(oneDown, 3))
+                .contains("do not stop it yet, because only 1 of the 3 metadata voters would remain");
+        assertThat(BrokerCommands.quorumWarning(oneDown, 4)).as("not a voter").isEmpty();
+    }
+
+    private static BrokerListing listing(int id, boolean draining, int replicas, String blockedReason) {
+        return listing(id, true, draining, replicas, blockedReason);
+    }
+
+    private static BrokerListing voter(int id, boolean alive) {
+        return listing(id, alive, false, 0, "");
+    }
+
+    private static BrokerListing listing(int id, boolean alive, boolean draining, int replicas, String blockedReason) {
+        return new BrokerListing(
+                id, new HostPort("host", 9092), alive, draining, Optional.empty(), replicas, 0, 0, true, blockedReason);
+    }
+
+    @Test
+    void planShowsReasonsAndBrokerLoads() {
+        ReassignmentPlan plan = new ReassignmentPlan(
+                List.of(new ReassignmentPlan.Reassignment(
+                        new TopicPartition("orders", 0), List.of(1, 2), List.of(1, 3), "broker 2 is drained")),
+                List.of(
+                        new ReplicaRebalancePlan.BrokerLoad(
+                                2, new ReplicaRebalancePlan.Load(1, 0, MIB, 9 * MIB, 1.5), new ReplicaRebalancePlan.Load(0, 0, 0, 0, 0)),
+                        new ReplicaRebalancePlan.BrokerLoad(
+                                3, new ReplicaRebalancePlan.Load(0, 0, 0, 0, 0), new ReplicaRebalancePlan.Load(1, 0, MIB, 9 * MIB, 1.5))),
+                List.of());
+        assertThat(ReassignmentPrinter.plan(plan, true))
+                .isEqualTo(
+                        """
+                        1 partition would be moved
+                        PARTITION  FROM  TO   REASON
+                        orders-0   1,2   1,3  broker 2 is drained
+
+                        BROKER  REPLICAS  LEADERS  IN/S                SIZE                CARRIES
+                        2       1 -> 0    0        1.0 MiB -> 0.0 MiB  9.0 MiB -> 0.0 MiB  150 % -> 0 %
+                        3       0 -> 1    0        0.0 MiB -> 1.0 MiB  0.0 MiB -> 9.0 MiB  0 % -> 150 %
+                        """);
+        assertThat(ReassignmentPrinter.plan(plan, false)).startsWith("1 partition to be moved\n");
+    }
+}

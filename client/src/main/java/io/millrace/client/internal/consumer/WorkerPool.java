@@ -1,0 +1,185 @@
+package io.millrace.client.internal.consumer;
+
+import io.millrace.client.consumer.ConsumerRecord;
+import io.millrace.client.consumer.RecordHandler;
+import io.millrace.client.consumer.WorkerSettings;
+import io.millrace.client.consumer.WorkerSettings.Order;
+import io.millrace.client.internal.util.ClientThreads;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.TopicPartition;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The worker threads that run a record handler. Records that must stay in order go to the same thread, and each thread
+ * has a bounded queue. After the first failure, only the records already in progress are finished.
+ */
+final class WorkerPool implements AutoCloseable {
+    /**
+     * An exception thrown on a worker thread.
+     *
+     * @param record the record that was being handled, or null if the exception did not come from the handler
+     */
+    record WorkerFailure(@Nullable ConsumerRecord record, Throwable thrown) {}
+
+    /** How often an idle worker checks whether it should stop. */
+    private static final long STOP_CHECK_MILLIS = 100;
+
+    private final Order order;
+    private final RecordHandler handler;
+    private final OwnershipCheck ownership;
+    private final Consumer<ConsumerRecord> onHandled;
+    private final Runnable onChange;
+    private final List<BlockingQueue<ConsumerRecord>> queues = new ArrayList<>();
+    private final List<Thread> threads = new ArrayList<>();
+    private final AtomicReference<@Nullable WorkerFailure> failure = new AtomicReference<>();
+    private final AtomicInteger handling = new AtomicInteger();
+    private volatile boolean closing;
+    /** Whether a record was rejected because its queue was full. */
+    private volatile boolean queueWasFull;
+
+    /** Checks whether a record may still be handled. Its partition may have been reassigned since it was queued. */
+    interface OwnershipCheck {
+        /** Returns whether ownership is currently unknown. */
+        boolean isSuspended();
+
+        /** Returns whether the record should still be handled. */
+        boolean owns(ConsumerRecord record);
+    }
+
+    /**
+     * Starts the threads.
+     *
+     * @param ownership checked before each record
+     * @param onHandled called for each handled record
+     * @param onChange called when a full queue has space again, a record was skipped, or a handler failed
+     */
+    WorkerPool(
+            WorkerSettings settings,
+            RecordHandler handler,
+            OwnershipCheck ownership,
+            Consumer<ConsumerRecord> onHandled,
+            Runnable onChange) {
+        this.order = settings.order();
+        this.handler = handler;
+        this.ownership = ownership;
+        this.onHandled = onHandled;
+        this.onChange = onChange;
+        ThreadFactory factory = ClientThreads.named("millrace-worker");
+        for (int i = 0; i < settings.workers(); i++) {
+            BlockingQueue<ConsumerRecord> queue = new ArrayBlockingQueue<>(settings.queueRecordsMax());
+            queues.add(queue);
+            threads.add(factory.newThread(() -> work(queue)));
+        }
+        threads.forEach(Thread::start);
+    }
+
+    /** Queues the record. Returns false if its worker's queue is full. */
+    boolean offer(ConsumerRecord record) {
+        TopicPartition partition = record.topicPartition();
+        Bytes key = record.key();
+        // The partitions of a topic are distributed round-robin across the workers.
+        int worker = order == Order.KEY && key != null
+                ? spread(Objects.hash(partition, key))
+                : partition.topic().hashCode() + partition.partition();
+        BlockingQueue<ConsumerRecord> queue = queues.get(Math.floorMod(worker, queues.size()));
+        if (queue.offer(record)) {
+            return true;
+        }
+        queueWasFull = true;
+        return queue.offer(record); // if the queue is still full, the worker that frees a slot will see the flag
+    }
+
+    /** Mixes a hash with the MurmurHash3 finalizer, because similar keys have similar hash codes. */
+    private static int spread(int hash) {
+        int mixed = (hash ^ hash >>> 16) * 0x85eb_ca6b;
+        mixed = (mixed ^ mixed >>> 13) * 0xc2b2_ae35;
+        return mixed ^ mixed >>> 16;
+    }
+
+    /** Returns the first failure, or null if there is none. */
+    @Nullable WorkerFailure failure() {
+        return failure.get();
+    }
+
+    /** Returns whether any worker is inside the handler, which may hang. */
+    boolean isHandling() {
+        return handling.get() > 0;
+    }
+
+    boolean isWorkerThread(Thread thread) {
+        return threads.contains(thread);
+    }
+
+    private void work(BlockingQueue<ConsumerRecord> queue) {
+        ConsumerRecord current = null;
+        try {
+            while (failure.get() == null) {
+                // read before polling: every record offered before the close is then in the queue
+                boolean wasClosing = closing;
+                ConsumerRecord record = queue.poll(STOP_CHECK_MILLIS, TimeUnit.MILLISECONDS);
+                boolean suspended = record != null && ownership.isSuspended();
+                while (suspended && !closing) {
+                    TimeUnit.MILLISECONDS.sleep(STOP_CHECK_MILLIS);
+                    suspended = ownership.isSuspended();
+                }
+                if (record != null) {
+                    if (!suspended && ownership.owns(record)) {
+                        current = record;
+                        handle(record);
+                        current = null;
+                        onHandled.accept(record);
+                    } else {
+                        onChange.run(); // a revocation may be waiting for this record
+                    }
+                    if (queueWasFull) {
+                        queueWasFull = false;
+                        onChange.run();
+                    }
+                } else if (wasClosing) {
+                    return;
+                }
+            }
+        } catch (Throwable thrown) { // Catch Errors too, or other threads would wait for this worker forever.
+            failure.compareAndSet(null, new WorkerFailure(current, thrown));
+            onChange.run();
+        }
+    }
+
+    private void handle(ConsumerRecord record) throws Exception {
+        handling.incrementAndGet();
+        try {
+            handler.handle(record);
+        } finally {
+            handling.decrementAndGet();
+        }
+    }
+
+    /** Stops the workers and waits until they have drained their queues. */
+    @Override
+    public void close() {
+        closing = true;
+        boolean interrupted = false;
+        for (Thread thread : threads) {
+            while (thread.isAlive()) {
+                try {
+                    thread.join();
+                } catch (InterruptedException e) {
+                    interrupted = true;
+                }
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,242 @@
+package io.millrace.client.internal.network;
+
+import com.google.protobuf.MessageLite;
+import io.grpc.CallOptions;
+import io.grpc.ManagedChannel;
+import io.grpc.MethodDescriptor;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.StreamObserver;
+import io.millrace.client.common.HostPort;
+import io.millrace.client.common.MillraceException;
+import io.millrace.client.internal.util.Timers;
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.ProduceResponse;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The client's connections, one per broker. A connection is opened on first use and shared by all calls. The pool also
+ * tracks which brokers failed recently.
+ *
+ * <p>gRPC reconnects automatically, but with a back-off of up to two minutes. The pool resets that back-off for every
+ * call to a failed broker, so that a restarted broker is used immediately.
+ */
+public final class ConnectionPool implements AutoCloseable {
+    /** How long after a failure a broker is used only as a last resort. */
+    private static final long AVOID_AFTER_FAILURE_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final Function<HostPort, ManagedChannel> channels;
+    private final Executor executor;
+    private final Timers timers;
+    private final TransportFactory transports;
+    private final ConcurrentMap<HostPort, Connection> byAddress = new ConcurrentHashMap<>();
+    private final AtomicInteger nextIndex;
+    private volatile @Nullable HostPort lastReachable;
+    private volatile boolean closed;
+
+    /**
+     * Creates an empty pool.
+     *
+     * @param channels opens a channel to an address without blocking
+     * @param executor runs response callbacks, which may block
+     * @param firstIndex an arbitrary starting point for the round-robin choice among brokers
+     */
+    public ConnectionPool(Function<HostPort, ManagedChannel> channels, Executor executor, Timers timers, int firstIndex) {
+        this.channels = channels;
+        this.executor = executor;
+        this.timers = timers;
+        this.transports = new TransportFactory(executor);
+        this.nextIndex = new AtomicInteger(firstIndex & 0xffff);
+    }
+
+    /**
+     * Makes one unary call to the broker at the given address.
+     *
+     * @param timeout the timeout of this attempt
+     * @return the response, or a {@link MillraceException} that indicates whether the request was sent
+     */
+    public <Q, S> CompletableFuture<S> call(HostPort address, MethodDescriptor<Q, S> method, Q request, Duration timeout) {
+        if (closed) {
+            return CompletableFuture.failedFuture(RetryingCaller.closedError());
+        }
+        Connection connection = connectionTo(address);
+        SentTracer sent = new SentTracer();
+        CallOptions options = CallOptions.DEFAULT
+                .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS)
+                .withStreamTracerFactory(sent);
+        CompletableFuture<S> response = new CompletableFuture<>();
+        ClientCalls.asyncUnaryCall(connection.channel.newCall(method, options), request, new StreamObserver<S>() {
+            private @Nullable S value;
+
+            @Override
+            public void onNext(S message) {
+                value = message;
+            }
+
+            @Override
+            public void onError(Throwable thrown) {
+                MillraceException failure = StatusTranslator.translate(thrown, address, sent.isSent());
+                recordReachability(address, connection, !failure.errorCode().isConnectionError());
+                response.completeExceptionally(failure);
+            }
+
+            @Override
+            public void onCompleted() {
+                recordReachability(address, connection, true);
+                S complete = value;
+                if (complete == null) {
+                    throw new IllegalStateException("gRPC completed a unary call without a response");
+                }
+                response.complete(complete);
+            }
+        });
+        return response;
+    }
+
+    /**
+     * Sends a produce request once. Requests to the same address arrive in call order.
+     *
+     * @param timeout the timeout of this attempt
+     * @return the response, or a {@link MillraceException} that indicates whether the request was sent
+     */
+    public CompletableFuture<ProduceResponse> produce(HostPort address, ProduceRequest request, Duration timeout) {
+        return sendOnStream(address, connection -> connection.produce, request, timeout);
+    }
+
+    /**
+     * Sends a fetch request once. Responses may arrive in any order. Callbacks on the returned future must be short and
+     * must not block.
+     */
+    public CompletableFuture<FetchResponse> fetch(HostPort address, FetchRequest request, Duration timeout) {
+        return sendOnStream(address, connection -> connection.fetch, request, timeout);
+    }
+
+    private <Q, S> CompletableFuture<S> sendOnStream(
+            HostPort address, Function<Connection, StreamSlot<Q, S, ?, ?>> slot, Q request, Duration timeout) {
+        if (closed) {
+            return CompletableFuture.failedFuture(RetryingCaller.closedError());
+        }
+        Connection connection = connectionTo(address);
+        return slot.apply(connection)
+                .send(connection.channel, address, reached -> recordReachability(address, connection, reached), request, timeout);
+    }
+
+    Executor executor() {
+        return executor;
+    }
+
+    private Connection connectionTo(HostPort address) {
+        Connection connection = byAddress.computeIfAbsent(address, a -> new Connection(channels.apply(a)));
+        if (connection.failedAtNanos != null) {
+            connection.channel.resetConnectBackoff();
+        }
+        return connection;
+    }
+
+    /** Returns whether a call to this address failed recently and none has succeeded since. */
+    boolean isAvoided(HostPort address) {
+        Connection connection = byAddress.get(address);
+        Long failedAt = connection == null ? null : connection.failedAtNanos;
+        return failedAt != null && timers.nanoTime() - failedAt < AVOID_AFTER_FAILURE_NANOS;
+    }
+
+    /** Returns whether all of the given addresses have failed and no broker has ever responded. */
+    boolean haveAllFailed(List<HostPort> addresses) {
+        return lastReachable == null && addresses.stream().allMatch(address -> failedAtNanos(address) != Long.MIN_VALUE);
+    }
+
+    /**
+     * Picks a broker for a request that any broker can serve. Prefers the broker that responded last, then goes
+     * round-robin. Uses a recently failed broker only as a last resort, starting with the oldest failure.
+     *
+     * @param candidates at least one address
+     * @param avoid the broker whose attempt just failed, or null
+     */
+    HostPort pick(List<HostPort> candidates, @Nullable HostPort avoid) {
+        HostPort preferred = lastReachable;
+        if (preferred != null && !preferred.equals(avoid) && candidates.contains(preferred) && !isAvoided(preferred)) {
+            return preferred;
+        }
+        int first = Math.floorMod(nextIndex.getAndIncrement(), candidates.size());
+        for (int i = 0; i < candidates.size(); i++) {
+            HostPort candidate = candidates.get((first + i) % candidates.size());
+            if (!candidate.equals(avoid) && !isAvoided(candidate)) {
+                return candidate;
+            }
+        }
+        return candidates.stream()
+                .filter(candidate -> !candidate.equals(avoid))
+                .min(Comparator.comparingLong(this::failedAtNanos))
+                .orElse(candidates.get(first));
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        transports.close();
+        byAddress.values().forEach(connection -> connection.channel.shutdownNow());
+    }
+
+    private long failedAtNanos(HostPort address) {
+        Connection connection = byAddress.get(address);
+        Long failedAt = connection == null ? null : connection.failedAtNanos;
+        return failedAt == null ? Long.MIN_VALUE : failedAt;
+    }
+
+    private void recordReachability(HostPort address, Connection connection, boolean reachable) {
+        if (reachable) {
+            connection.failedAtNanos = null;
+            lastReachable = address;
+        } else {
+            connection.failedAtNanos = timers.nanoTime();
+        }
+    }
+
+    private final class Connection {
+        final ManagedChannel channel;
+        volatile @Nullable Long failedAtNanos;
+        final StreamSlot<ProduceRequest, ProduceResponse, ?, ?> produce = new StreamSlot<>(RequestStream.Kind.PRODUCE);
+        final StreamSlot<FetchRequest, FetchResponse, ?, ?> fetch = new StreamSlot<>(RequestStream.Kind.FETCH);
+
+        Connection(ManagedChannel channel) {
+            this.channel = channel;
+        }
+    }
+
+    /** The holder of one request stream. It opens the stream on demand and replaces it after it has ended. */
+    private final class StreamSlot<Q, S, M extends MessageLite, A> {
+        private final RequestStream.Kind<Q, S, M, A> kind;
+        private @Nullable RequestStream<Q, S, M, A> stream;
+
+        StreamSlot(RequestStream.Kind<Q, S, M, A> kind) {
+            this.kind = kind;
+        }
+
+        synchronized CompletableFuture<S> send(
+                ManagedChannel channel, HostPort address, Consumer<Boolean> observer, Q request, Duration timeout) {
+            RequestStream<Q, S, M, A> open = stream;
+            if (open == null || open.hasEnded()) {
+                open = new RequestStream<>(
+                        kind,
+                        responses -> transports.open(channel, address, kind.method(), kind.parser(), responses),
+                        address,
+                        executor,
+                        observer);
+                stream = open;
+            }
+            return open.send(request, timeout);
+        }
+    }
+}

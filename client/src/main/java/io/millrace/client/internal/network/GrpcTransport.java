@@ -1,0 +1,42 @@
+package io.millrace.client.internal.network;
+
+import io.grpc.CallOptions;
+import io.grpc.Channel;
+import io.grpc.ClientCall;
+import io.grpc.MethodDescriptor;
+import io.grpc.stub.ClientCalls;
+import io.grpc.stub.StreamObserver;
+
+/** A stream transport over a bidirectional gRPC stream. */
+final class GrpcTransport<M, A> implements StreamTransport<M> {
+    private final SentTracer tracer = new SentTracer();
+    private final ClientCall<M, A> call;
+    private final StreamObserver<M> requests;
+
+    /** Opens the stream without blocking. */
+    GrpcTransport(MethodDescriptor<M, A> method, Channel channel, StreamObserver<A> responses) {
+        CallOptions options = CallOptions.DEFAULT
+                .withExecutor(Runnable::run) // responses are only dispatched, which is safe on the I/O thread
+                .withStreamTracerFactory(tracer);
+        this.call = channel.newCall(method, options);
+        this.requests = ClientCalls.asyncBidiStreamingCall(call, responses);
+    }
+
+    @Override
+    public void add(M message) {
+        requests.onNext(message); // gRPC flushes automatically
+    }
+
+    @Override
+    public void flush() {}
+
+    @Override
+    public boolean isSent() {
+        return tracer.isSent();
+    }
+
+    @Override
+    public void cancel(String reason) {
+        call.cancel(reason, null);
+    }
+}

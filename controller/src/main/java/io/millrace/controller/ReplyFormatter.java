@@ -1,0 +1,96 @@
+package io.millrace.controller;
+
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.controller.api.DecisionLog;
+import io.millrace.controller.api.ControllerReply;
+
+/**
+ * Formats replies as short summaries for the log and for operators. It omits bulky data such as partition assignments.
+ */
+final class ReplyFormatter {
+    private ReplyFormatter() {}
+
+    static String format(ControllerReply reply) {
+        if (reply instanceof ControllerReply.TopicCreated created) {
+            return "created with id " + created.topic().id() + ", replication factor "
+                    + created.topic().replicationFactor();
+        } else if (reply instanceof ControllerReply.TopicAltered altered) {
+            return "altered: partitions " + altered.topic().partitionCount() + ", settings "
+                    + altered.topic().settings();
+        } else if (reply instanceof ControllerReply.TopicDeleted deleted) {
+            return "deleted, id " + deleted.topicId();
+        } else if (reply instanceof ControllerReply.BrokerRegistered registered) {
+            return "registered in cluster " + registered.clusterId();
+        } else if (reply instanceof ControllerReply.ProducerIdsAllocated ids) {
+            return "ids " + ids.firstId() + " to " + (ids.firstId() + ids.count() - 1);
+        } else if (reply instanceof ControllerReply.Changed changed) {
+            return "done, " + changed.count() + " changed";
+        } else if (reply instanceof ControllerReply.Plan plan) {
+            return DecisionLog.describe(plan.moves());
+        } else if (reply instanceof ControllerReply.LeadersPlanned planned) {
+            return planned.moves().size() + " leadership transfers planned";
+        } else if (reply instanceof ControllerReply.LeaderTransferred done) {
+            return done.topic() + "-" + done.partition() + " is led by broker " + done.brokerId();
+        } else if (reply instanceof ControllerReply.Description description) {
+            return description.phase() + " in epoch " + description.epoch();
+        } else if (reply instanceof ControllerReply.Unavailable unavailable) {
+            return "not executed: " + unavailable.problem();
+        } else if (reply instanceof ControllerReply.OutcomeUnknown) {
+            return "outcome unknown";
+        } else if (reply instanceof ControllerReply.NoSuchRequest) {
+            return "no such request is pending";
+        }
+        return "refused: " + rejectionReason(reply);
+    }
+
+    private static String rejectionReason(ControllerReply reply) {
+        if (reply instanceof ControllerReply.Refused r) {
+            return r.problem();
+        } else if (reply instanceof ControllerReply.VoterChangeRefused r) {
+            return r.problem();
+        } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
+            return "cannot transfer leadership of " + r.topic() + "-" + r.partition() + " to broker " + r.brokerId() + ": " + r.why().text();
+        } else if (reply instanceof ControllerReply.InvalidTopicName r) {
+            return "the name '" + r.name() + "' " + r.problem();
+        } else if (reply instanceof ControllerReply.InvalidPartitions r) {
+            return "invalid partition count " + r.partitions() + "; the limit is " + r.limit();
+        } else if (reply instanceof ControllerReply.InvalidReplicationFactor r) {
+            return "invalid replication factor " + r.replicationFactor() + "; " + r.brokers() + " brokers are available";
+        } else if (reply instanceof ControllerReply.InvalidTopicSettings r) {
+            return r.problem();
+        } else if (reply instanceof ControllerReply.InvalidAssignment r) {
+            return r.problem();
+        } else if (reply instanceof ControllerReply.InvalidBrokerSettings r) {
+            return r.problem();
+        } else if (reply instanceof ControllerReply.InvalidRequest r) {
+            return r.problem();
+        } else if (reply instanceof ControllerReply.TopicExists r) {
+            return "topic " + r.name() + " exists";
+        } else if (reply instanceof ControllerReply.UnknownTopic r) {
+            return "unknown topic " + r.name();
+        } else if (reply instanceof ControllerReply.UnknownPartition r) {
+            return "unknown partition " + r.topic() + "-" + r.partition() + "; the topic has " + r.partitions() + " partitions";
+        } else if (reply instanceof ControllerReply.UnknownBroker r) {
+            return "unknown broker " + r.brokerId();
+        } else if (reply instanceof ControllerReply.WrongCluster r) {
+            return "this is cluster " + r.expected() + ", not " + r.actual();
+        } else if (reply instanceof ControllerReply.BrokerIdTaken r) {
+            return "broker id " + r.brokerId() + " is in use at " + r.by();
+        }
+        throw new IllegalStateException("Unhandled reply: " + reply);
+    }
+
+    /** Formats the outcome of a proposal that was not applied. */
+    static String format(ProposalOutcome outcome) {
+        if (outcome instanceof ProposalOutcome.NoLeader) {
+            return "the metadata group has no leader";
+        } else if (outcome instanceof ProposalOutcome.Overloaded overloaded) {
+            return overloaded.limit() + " metadata changes are already pending";
+        } else if (outcome instanceof ProposalOutcome.ReplicaFailed failed) {
+            return "the metadata replica has failed: " + failed.problem();
+        } else if (outcome instanceof ProposalOutcome.OutcomeUnknown) {
+            return "the metadata group lost its leader; the outcome is unknown";
+        }
+        throw new IllegalStateException("Unhandled outcome: " + outcome);
+    }
+}

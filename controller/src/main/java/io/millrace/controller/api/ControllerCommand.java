@@ -1,0 +1,306 @@
+package io.millrace.controller.api;
+
+import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.Controller;
+import io.millrace.partition.serialization.SerialName;
+import akka.actor.typed.ActorRef;
+import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.controller.metadata.BrokerRegistration;
+import io.millrace.controller.metadata.BrokerState;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.partition.serialization.JacksonSerializable;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/**
+ * A request from any broker to the {@link Controller}. Each gets one {@link ControllerReply} within
+ * {@code timeoutMillis} of its arrival. If the controller's broker dies first, there is no reply and the caller must
+ * rely on its own timeout.
+ */
+public sealed interface ControllerCommand extends JacksonSerializable {
+
+    /** A command that changes the metadata. */
+    sealed interface Request extends ControllerCommand {
+        long timeoutMillis();
+
+        ActorRef<ControllerReply> replyTo();
+    }
+
+    /**
+     * Creates a topic. Replies: {@link ControllerReply.TopicCreated}, {@link ControllerReply.InvalidTopicName},
+     * {@link ControllerReply.InvalidPartitions}, {@link ControllerReply.InvalidReplicationFactor},
+     * {@link ControllerReply.InvalidAssignment}, {@link ControllerReply.InvalidTopicSettings},
+     * {@link ControllerReply.TopicExists}, {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param partitions 0 to take the count from the assignment
+     * @param replicationFactor 0 to take it from the assignment, or without one to use the default, capped at the
+     *     number of brokers
+     * @param assignment the brokers for each partition, the preferred leader first; empty to let the controller choose
+     * @param settings the topic's overrides; see {@link io.millrace.controller.metadata.TopicSettings}
+     */
+    @SerialName("controller.create-topic")
+    record CreateTopic(
+            String name,
+            int partitions,
+            int replicationFactor,
+            List<List<Integer>> assignment,
+            Map<String, String> settings,
+            long timeoutMillis,
+            ActorRef<ControllerReply> replyTo)
+            implements Request {
+        public CreateTopic {
+            assignment = assignment.stream().map(List::copyOf).toList();
+            settings = Map.copyOf(settings);
+        }
+    }
+
+    /**
+     * Changes a topic's settings or adds partitions. Replies: {@link ControllerReply.TopicAltered} (also if nothing
+     * changed), {@link ControllerReply.UnknownTopic}, {@link ControllerReply.InvalidTopicSettings},
+     * {@link ControllerReply.InvalidRequest}, {@link ControllerReply.InvalidPartitions},
+     * {@link ControllerReply.InvalidReplicationFactor}, {@link ControllerReply.InvalidAssignment},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param settings the settings to change
+     * @param reset the settings to reset to their defaults
+     * @param partitions the new partition count; 0 to keep it
+     * @param assignment the brokers for each added partition; empty to let the controller choose
+     */
+    @SerialName("controller.alter-topic")
+    record AlterTopic(
+            String name,
+            Map<String, String> settings,
+            List<String> reset,
+            int partitions,
+            List<List<Integer>> assignment,
+            long timeoutMillis,
+            ActorRef<ControllerReply> replyTo)
+            implements Request {
+        public AlterTopic {
+            settings = Map.copyOf(settings);
+            reset = List.copyOf(reset);
+            assignment = assignment.stream().map(List::copyOf).toList();
+        }
+    }
+
+    /**
+     * Deletes a topic. Replies: {@link ControllerReply.TopicDeleted}, {@link ControllerReply.UnknownTopic},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param idMax the highest topic id to delete, which protects a topic recreated under the same name; 0 for any id
+     */
+    @SerialName("controller.delete-topic")
+    record DeleteTopic(String name, long idMax, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /**
+     * Allocates a block of producer ids to a broker. Replies: {@link ControllerReply.ProducerIdsAllocated},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}. Retrying is safe: ids may be skipped
+     * but are never allocated twice.
+     */
+    @SerialName("controller.allocate-producer-ids")
+    record AllocateProducerIds(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /**
+     * Registers a broker. Sent at every start. Replies: {@link ControllerReply.BrokerRegistered},
+     * {@link ControllerReply.InvalidRequest}, {@link ControllerReply.WrongCluster},
+     * {@link ControllerReply.BrokerIdTaken}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param clusterId the cluster that the broker's data belongs to; empty if it has no data yet
+     * @param registeredBefore whether its data directory has been registered before, and so may hold replicas
+     * @param memberAddress its address, from {@link BrokerLiveness#addressOf}
+     */
+    @SerialName("controller.register-broker")
+    record RegisterBroker(
+            Optional<String> clusterId,
+            boolean registeredBefore,
+            String memberAddress,
+            BrokerRegistration broker,
+            long timeoutMillis,
+            ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /** Reports the load of the partitions that a broker leads. Sent every few seconds, without a reply. */
+    @SerialName("controller.report-load")
+    record ReportLoad(BrokerLoad load) implements ControllerCommand {}
+
+    /**
+     * Transfers a partition's leadership to a broker. Replies: {@link ControllerReply.LeaderTransferred},
+     * {@link ControllerReply.LeaderNotTransferred}, {@link ControllerReply.UnknownTopic},
+     * {@link ControllerReply.UnknownPartition}, {@link ControllerReply.UnknownBroker},
+     * {@link ControllerReply.Unavailable}.
+     */
+    @SerialName("controller.transfer-leader")
+    record TransferLeader(String topic, int partition, int brokerId, ActorRef<ControllerReply> replyTo)
+            implements ControllerCommand {}
+
+    /**
+     * Balances leadership across brokers. Replies immediately: {@link ControllerReply.LeadersPlanned},
+     * {@link ControllerReply.Unavailable}.
+     *
+     * @param dryRun only report the plan
+     */
+    @SerialName("controller.rebalance-leaders")
+    record RebalanceLeaders(boolean dryRun, ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
+
+    /**
+     * Balances replicas across brokers with reassignments that continue in the background. Replies:
+     * {@link ControllerReply.ReplicasPlanned}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
+     */
+    @SerialName("controller.rebalance-replicas")
+    record RebalanceReplicas(Mode mode, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {
+        public enum Mode {
+            BEGIN,
+            /** Only report the plan, immediately. */
+            DRY_RUN,
+            /** Start no more reassignments, and cancel those in progress. */
+            STOP
+        }
+    }
+
+    /**
+     * Reassigns partitions to other brokers. Replies: {@link ControllerReply.MovePlan},
+     * {@link ControllerReply.UnknownTopic}, {@link ControllerReply.UnknownPartition},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param replace whether to replace reassignments in progress that have another target; otherwise the request is
+     *     rejected
+     * @param dryRun only report the plan
+     */
+    @SerialName("controller.reassign-partitions")
+    record ReassignPartitions(
+            List<Destination> destinations,
+            boolean replace,
+            boolean dryRun,
+            long timeoutMillis,
+            ActorRef<ControllerReply> replyTo)
+            implements Request {
+        public ReassignPartitions {
+            destinations = List.copyOf(destinations);
+        }
+    }
+
+    /**
+     * Changes a topic's replication factor. The controller chooses the brokers. Replies: those of
+     * {@link ReassignPartitions}, and {@link ControllerReply.InvalidReplicationFactor}.
+     *
+     * @param replace whether to replace reassignments in progress that have another target; otherwise the request is
+     *     rejected
+     * @param dryRun only report the plan
+     */
+    @SerialName("controller.set-replication-factor")
+    record SetReplicationFactor(
+            String topic,
+            int replicationFactor,
+            boolean replace,
+            boolean dryRun,
+            long timeoutMillis,
+            ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /** @param brokers the target replicas, the preferred leader first; empty to cancel a reassignment in progress */
+    record Destination(String topic, int partition, List<Integer> brokers) {
+        public Destination {
+            brokers = List.copyOf(brokers);
+        }
+    }
+
+    /**
+     * Starts or stops draining a broker. Replies: {@link ControllerReply.MovePlan},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param dryRun only report the plan
+     */
+    @SerialName("controller.set-broker-state")
+    record SetBrokerState(
+            int brokerId, BrokerState state, boolean dryRun, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /**
+     * Permanently removes a drained and stopped broker. Replies: {@link ControllerReply.Changed},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
+     */
+    @SerialName("controller.unregister-broker")
+    record UnregisterBroker(int brokerId, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {}
+
+    /**
+     * Adds a broker to the metadata voters, or removes it. The reply comes when the new target is committed. Replies:
+     * {@link ControllerReply.Changed}, {@link ControllerReply.UnknownBroker},
+     * {@link ControllerReply.VoterChangeRefused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param voter whether the broker should vote
+     */
+    @SerialName("controller.set-voter")
+    record SetVoter(int brokerId, boolean voter, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {}
+
+    /**
+     * Changes the dynamic settings of one broker or of all brokers. Replies: {@link ControllerReply.Changed} (with the
+     * number of brokers), {@link ControllerReply.UnknownBroker}, {@link ControllerReply.InvalidBrokerSettings},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     *
+     * @param brokerId the broker to change; empty for the cluster-wide defaults
+     * @param settings the settings to change, with keys relative to {@code millrace}
+     * @param reset the overrides to remove
+     */
+    @SerialName("controller.alter-broker-settings")
+    record AlterBrokerSettings(
+            OptionalInt brokerId,
+            Map<String, String> settings,
+            List<String> reset,
+            long timeoutMillis,
+            ActorRef<ControllerReply> replyTo)
+            implements Request {
+        public AlterBrokerSettings {
+            settings = Map.copyOf(settings);
+            reset = List.copyOf(reset);
+        }
+    }
+
+    /**
+     * Reports reassignments that the leaders on a broker have completed. Replies: {@link ControllerReply.Changed},
+     * {@link ControllerReply.Unavailable}, {@link ControllerReply.OutcomeUnknown}.
+     */
+    @SerialName("controller.complete-reassignments")
+    record CompleteReassignments(
+            List<MetadataCommand.PartitionReassigned> partitions, long timeoutMillis, ActorRef<ControllerReply> replyTo)
+            implements Request {
+        public CompleteReassignments {
+            partitions = List.copyOf(partitions);
+        }
+    }
+
+    /**
+     * Checks whether the controller is still working on a slow request. If not, it replies immediately with
+     * {@link ControllerReply.NoSuchRequest}. Otherwise there is no reply.
+     *
+     * @param request the {@code replyTo} of the request
+     */
+    @SerialName("controller.find-request")
+    record FindRequest(ActorRef<ControllerReply> request, ActorRef<ControllerReply> replyTo)
+            implements ControllerCommand {}
+
+    /** Requests an immediate {@link ControllerReply.Description}. */
+    @SerialName("controller.describe-controller")
+    record DescribeController(ActorRef<ControllerReply> replyTo) implements ControllerCommand {}
+
+    /**
+     * Makes the controller reply to all pending requests and stop, because the singleton is moving to another broker.
+     */
+    @SerialName("controller.stop")
+    enum Stop implements ControllerCommand {
+        INSTANCE
+    }
+
+    /** Messages that only the actor sends to itself. */
+    non-sealed interface Internal extends ControllerCommand {}
+}

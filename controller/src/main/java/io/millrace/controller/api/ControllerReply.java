@@ -1,0 +1,230 @@
+package io.millrace.controller.api;
+
+import io.millrace.controller.Controller;
+import io.millrace.partition.serialization.SerialName;
+import io.millrace.controller.balance.LeaderMove;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.placement.ReplicaBalancer;
+import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.replica.api.TransferFailure;
+import java.time.Instant;
+import java.util.List;
+import java.util.NavigableMap;
+import java.util.Optional;
+
+/** The {@link Controller}'s reply to a {@link ControllerCommand}. */
+public sealed interface ControllerReply extends JacksonSerializable {
+
+    /** A reply for a change that is committed to the metadata. */
+    sealed interface Committed extends ControllerReply {
+        /** Returns the index of the metadata entry with the change. A broker that has applied this index sees it. */
+        long metadataIndex();
+    }
+
+    /** The reassignments that were started or, in a dry run, would be. */
+    sealed interface Plan extends Committed {
+        List<PlannedReassignment> moves();
+
+        /** Returns a copy with the given metadata index. */
+        Plan withMetadataIndex(long index);
+    }
+
+    // Success
+
+    @SerialName("controller-reply.topic-created")
+    record TopicCreated(TopicMetadata topic, long metadataIndex) implements Committed {}
+
+    @SerialName("controller-reply.topic-altered")
+    record TopicAltered(TopicMetadata topic, long metadataIndex) implements Committed {}
+
+    @SerialName("controller-reply.topic-deleted")
+    record TopicDeleted(String name, long topicId, long metadataIndex) implements Committed {}
+
+    @SerialName("controller-reply.broker-registered")
+    record BrokerRegistered(String clusterId, long metadataIndex) implements Committed {}
+
+    /** The caller has exclusive use of {@code count} ids starting at {@code firstId}. */
+    @SerialName("controller-reply.producer-ids-allocated")
+    record ProducerIdsAllocated(long firstId, int count, long metadataIndex) implements Committed {}
+
+    /** The broker is the leader, or about to be. */
+    @SerialName("controller-reply.leader-transferred")
+    record LeaderTransferred(String topic, int partition, int brokerId) implements ControllerReply {}
+
+    /**
+     * The leadership transfers that were started or, in a dry run, would be.
+     *
+     * @param carried each broker's load before the transfers, relative to a mean of 1
+     * @param carriedAfter each broker's load afterwards
+     */
+    @SerialName("controller-reply.leaders-planned")
+    record LeadersPlanned(
+            List<LeaderMove> moves, NavigableMap<Integer, Double> carried, NavigableMap<Integer, Double> carriedAfter)
+            implements ControllerReply {
+        public LeadersPlanned {
+            moves = List.copyOf(moves);
+        }
+    }
+
+    /**
+     * The reassignments that will run or, in a dry run, would run.
+     *
+     * @param before the current share of each broker that may host replicas
+     * @param after the shares after all reassignments
+     * @param advised whether the imbalance is large enough to be worth fixing
+     * @param underWay whether a rebalance is in progress
+     */
+    @SerialName("controller-reply.replicas-planned")
+    record ReplicasPlanned(
+            List<PlannedReassignment> moves,
+            NavigableMap<Integer, ReplicaBalancer.Share> before,
+            NavigableMap<Integer, ReplicaBalancer.Share> after,
+            boolean advised,
+            boolean underWay,
+            long metadataIndex)
+            implements Plan {
+        public ReplicasPlanned {
+            moves = List.copyOf(moves);
+        }
+
+        @Override
+        public ReplicasPlanned withMetadataIndex(long index) {
+            return new ReplicasPlanned(moves, before, after, advised, underWay, index);
+        }
+    }
+
+    /** The number of partitions or brokers that changed. */
+    @SerialName("controller-reply.changed")
+    record Changed(int count, long metadataIndex) implements Committed {}
+
+    /**
+     * The current status of the controller.
+     *
+     * @param brokerId the broker it runs on
+     * @param phase {@code CLAIMING}, {@code ACTIVE} or {@code FENCED}
+     * @param epoch its epoch, or its last one if it was deposed; 0 before it first became active
+     * @param since when it became active; empty if it is not active
+     * @param waiting the number of queued requests
+     * @param offlinePartitions the partitions that no broker reports leading; the reports are a few seconds old
+     * @param underReplicated the partitions with a lagging or unreachable replica, plus those without a leader, from
+     *     the same reports
+     * @param leaderBalance a human-readable status of leader balancing
+     * @param replicaBalance a human-readable status of replica balancing
+     * @param decisions the recent decisions, newest first
+     */
+    @SerialName("controller-reply.description")
+    record Description(
+            int brokerId,
+            String phase,
+            long epoch,
+            Optional<Instant> since,
+            int waiting,
+            int offlinePartitions,
+            int underReplicated,
+            String leaderBalance,
+            String replicaBalance,
+            List<Decision> decisions)
+            implements ControllerReply {
+        public Description {
+            decisions = List.copyOf(decisions);
+        }
+    }
+
+    /** A human-readable record of a request and its outcome. */
+    record Decision(Instant withMetadataIndex, long epoch, String request, String outcome) {}
+
+    /**
+     * The reassignments that were started or, in a dry run, would be.
+     *
+     * @param before each registered broker's share once the reassignments already in progress are complete
+     * @param after the shares once these reassignments are complete as well
+     */
+    @SerialName("controller-reply.reassignment-plan")
+    record MovePlan(
+            List<PlannedReassignment> moves,
+            NavigableMap<Integer, ReplicaBalancer.Share> before,
+            NavigableMap<Integer, ReplicaBalancer.Share> after,
+            long metadataIndex)
+            implements Plan {
+        public MovePlan {
+            moves = List.copyOf(moves);
+        }
+
+        @Override
+        public MovePlan withMetadataIndex(long index) {
+            return new MovePlan(moves, before, after, index);
+        }
+    }
+
+    // Rejected; a retry fails unless something changes
+
+    @SerialName("controller-reply.invalid-topic-name")
+    record InvalidTopicName(String name, String problem) implements ControllerReply {}
+
+    @SerialName("controller-reply.invalid-partitions")
+    record InvalidPartitions(int partitions, int limit) implements ControllerReply {}
+
+    /** @param brokers the number of brokers that could host a replica */
+    @SerialName("controller-reply.invalid-replication-factor")
+    record InvalidReplicationFactor(int replicationFactor, int brokers) implements ControllerReply {}
+
+    @SerialName("controller-reply.invalid-topic-settings")
+    record InvalidTopicSettings(String problem) implements ControllerReply {}
+
+    /** The manual assignment for a topic's partitions is invalid. */
+    @SerialName("controller-reply.invalid-assignment")
+    record InvalidAssignment(String problem) implements ControllerReply {}
+
+    @SerialName("controller-reply.invalid-broker-settings")
+    record InvalidBrokerSettings(String problem) implements ControllerReply {}
+
+    @SerialName("controller-reply.invalid-request")
+    record InvalidRequest(String problem) implements ControllerReply {}
+
+    @SerialName("controller-reply.topic-exists")
+    record TopicExists(String name) implements ControllerReply {}
+
+    @SerialName("controller-reply.unknown-topic")
+    record UnknownTopic(String name) implements ControllerReply {}
+
+    @SerialName("controller-reply.unknown-partition")
+    record UnknownPartition(String topic, int partition, int partitions) implements ControllerReply {}
+
+    /** No broker with this id is registered. */
+    @SerialName("controller-reply.unknown-broker")
+    record UnknownBroker(int brokerId) implements ControllerReply {}
+
+    @SerialName("controller-reply.leader-not-transferred")
+    record LeaderNotTransferred(String topic, int partition, int brokerId, TransferFailure why)
+            implements ControllerReply {}
+
+    /** The request is valid but cannot be executed in the current state. */
+    @SerialName("controller-reply.rejected")
+    record Refused(String problem) implements ControllerReply {}
+
+    /** The voter change is not possible or not safe now. */
+    @SerialName("controller-reply.voter-change-rejected")
+    record VoterChangeRefused(String problem) implements ControllerReply {}
+
+    @SerialName("controller-reply.wrong-cluster")
+    record WrongCluster(String expected, String actual) implements ControllerReply {}
+
+    /** @param by the address of the broker that uses this id */
+    @SerialName("controller-reply.broker-id-taken")
+    record BrokerIdTaken(int brokerId, String by) implements ControllerReply {}
+
+    // Retriable
+
+    /** The request was not executed and can be retried. */
+    @SerialName("controller-reply.unavailable")
+    record Unavailable(String problem) implements ControllerReply {}
+
+    /** The request may have been executed, or may still be. */
+    @SerialName("controller-reply.outcome-unknown")
+    record OutcomeUnknown() implements ControllerReply {}
+
+    /** The controller has already replied to the request, or never received it. */
+    @SerialName("controller-reply.no-such-request")
+    record NoSuchRequest() implements ControllerReply {}
+}

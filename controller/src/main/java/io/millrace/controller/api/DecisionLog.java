@@ -1,0 +1,97 @@
+package io.millrace.controller.api;
+
+import io.millrace.controller.placement.PlannedReassignment;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** The controller's recent decisions, kept for operators. */
+public final class DecisionLog {
+    private static final int LISTED_REASSIGNMENTS_MAX = 20;
+
+    private final int capacity;
+    private final Deque<ControllerReply.Decision> latestFirst = new ArrayDeque<>();
+
+    public DecisionLog(int capacity) {
+        this.capacity = capacity;
+    }
+
+    public void add(ControllerReply.Decision decision) {
+        if (latestFirst.size() == capacity) {
+            latestFirst.removeLast();
+        }
+        latestFirst.addFirst(decision);
+    }
+
+    public List<ControllerReply.Decision> latestFirst() {
+        return List.copyOf(latestFirst);
+    }
+
+    /** Returns a short description of a request. */
+    public static String describe(ControllerCommand.Request request) {
+        if (request instanceof ControllerCommand.CreateTopic create) {
+            return "create topic " + create.name() + ", partitions " + create.partitions() + ", replication factor " + create.replicationFactor() + (create.assignment().isEmpty() ? "" : ", manual assignment");
+        }
+        if (request instanceof ControllerCommand.AlterTopic alter) {
+            return "alter topic " + alter.name() + (alter.settings().isEmpty() ? "" : ", " + new TreeMap<>(alter.settings())) + (alter.reset().isEmpty() ? "" : ", reset " + alter.reset()) + (alter.partitions() == 0 ? "" : ", partitions " + alter.partitions()) + (alter.assignment().isEmpty() ? "" : ", manual assignment");
+        }
+        if (request instanceof ControllerCommand.DeleteTopic delete) {
+            return "delete topic " + delete.name();
+        }
+        if (request instanceof ControllerCommand.RegisterBroker register) {
+            return "register broker " + register.broker().brokerId() + " at "
+                    + register.broker().client() + " with directory "
+                    + register.broker().directoryId();
+        }
+        if (request instanceof ControllerCommand.AllocateProducerIds allocate) {
+            return "producer ids for broker " + allocate.brokerId();
+        }
+        if (request instanceof ControllerCommand.CompleteReassignments complete) {
+            return "moved: "
+                    + complete.partitions().stream()
+                            .map(done -> done.topic() + "-" + done.partition())
+                            .collect(Collectors.joining(", "));
+        }
+        if (request instanceof ControllerCommand.ReassignPartitions reassign) {
+            return (reassign.dryRun() ? "dry run: " : "")
+                    + "move "
+                    + reassign.destinations().stream()
+                            .map(to -> to.topic() + "-" + to.partition()
+                                    + (to.brokers().isEmpty() ? " back" : " to " + to.brokers()))
+                            .limit(LISTED_REASSIGNMENTS_MAX)
+                            .collect(Collectors.joining(", "));
+        }
+        if (request instanceof ControllerCommand.SetReplicationFactor set) {
+            return (set.dryRun() ? "dry run: " : "") + "topic " + set.topic() + ": set replication factor to " + set.replicationFactor();
+        }
+        if (request instanceof ControllerCommand.SetBrokerState set) {
+            return (set.dryRun() ? "dry run: " : "") + "broker " + set.brokerId() + ": set state to " + set.state();
+        }
+        if (request instanceof ControllerCommand.AlterBrokerSettings alter) {
+            return "settings of "
+                    + (alter.brokerId().isPresent()
+                            ? "broker " + alter.brokerId().getAsInt()
+                            : "all brokers")
+                    + (alter.settings().isEmpty() ? "" : ", " + new TreeMap<>(alter.settings()))
+                    + (alter.reset().isEmpty() ? "" : ", reset " + alter.reset());
+        }
+        if (request instanceof ControllerCommand.RebalanceReplicas rebalance) {
+            return "rebalance replicas, " + rebalance.mode();
+        }
+        if (request instanceof ControllerCommand.UnregisterBroker unregister) {
+            return "unregister broker " + unregister.brokerId();
+        }
+        if (request instanceof ControllerCommand.SetVoter set) {
+            return (set.voter() ? "add" : "remove") + " metadata voter " + set.brokerId();
+        }
+        throw new IllegalStateException("Unhandled request: " + request);
+    }
+
+    /** Describes the first few reassignments and their reasons. */
+    public static String describe(List<PlannedReassignment> moves) {
+        int more = moves.size() - LISTED_REASSIGNMENTS_MAX;
+        return moves.size() + " to reassign" + moves.stream().limit(LISTED_REASSIGNMENTS_MAX).map(PlannedReassignment::toString).collect(Collectors.joining("; ", moves.isEmpty() ? "" : ": ", "")) + (more > 0 ? "; and " + more + " more" : "");
+    }
+}

@@ -1,0 +1,163 @@
+package io.millrace.controller.leaders;
+
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.Receive;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.TransferFailure;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/**
+ * A short-lived actor that transfers one partition's leadership. It sends the request to a replica, follows redirects
+ * to the leader, and reports the result.
+ */
+public final class LeaderTransferActor extends AbstractBehavior<LeaderTransferActor.Command> {
+    /**
+     * During an election a replica may redirect to a broker that is not the leader yet or any more. A new leader also
+     * does not know its followers' progress yet.
+     */
+    private static final Duration RETRY_DELAY = Duration.ofMillis(100);
+
+    sealed interface Command {}
+
+    private record Replied(PartitionReply reply) implements Command {}
+
+    private record Retry(int broker) implements Command {}
+
+    private enum TimedOut implements Command {
+        INSTANCE
+    }
+
+    /**
+     * The result of the transfer.
+     *
+     * @param failure empty if the target is the leader, or about to be
+     */
+    public record Result(long id, Optional<TransferFailure> failure) {}
+
+    private final TimerScheduler<Command> timers;
+    private final long id;
+    private final PeerRouter replicas;
+    private final TopicMetadata topic;
+    private final int partition;
+    private final int target;
+    private final ActorRef<Result> replyTo;
+    private final ActorRef<PartitionReply> replies;
+
+    private int currentBroker;
+    private TransferFailure lastFailure = TransferFailure.NO_LEADER;
+
+    /**
+     * Creates the actor's behavior.
+     *
+     * @param id echoed in the result
+     * @param first the broker to try first
+     * @param target the broker that should become the leader
+     */
+    static Behavior<Command> create(
+            long id,
+            PeerRouter replicas,
+            TopicMetadata topic,
+            int partition,
+            int first,
+            int target,
+            Duration timeout,
+            ActorRef<Result> replyTo) {
+        return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
+            timers.startSingleTimer(TimedOut.INSTANCE, timeout);
+            LeaderTransferActor transfer =
+                    new LeaderTransferActor(context, timers, id, replicas, topic, partition, target, replyTo);
+            transfer.sendTo(first);
+            return transfer;
+        }));
+    }
+
+    private LeaderTransferActor(
+            ActorContext<Command> context,
+            TimerScheduler<Command> timers,
+            long id,
+            PeerRouter replicas,
+            TopicMetadata topic,
+            int partition,
+            int target,
+            ActorRef<Result> replyTo) {
+        super(context);
+        this.timers = timers;
+        this.id = id;
+        this.replicas = replicas;
+        this.topic = topic;
+        this.partition = partition;
+        this.target = target;
+        this.replyTo = replyTo;
+        this.replies = context.messageAdapter(PartitionReply.class, Replied::new);
+    }
+
+    @Override
+    public Receive<Command> createReceive() {
+        return newReceiveBuilder()
+                .onMessage(Replied.class, replied -> onReplied(replied.reply()))
+                .onMessage(Retry.class, retry -> sendTo(retry.broker()))
+                .onMessageEquals(TimedOut.INSTANCE, () -> finish(Optional.of(lastFailure)))
+                .build();
+    }
+
+    private Behavior<Command> sendTo(int broker) {
+        currentBroker = broker;
+        ReplicaId replica = new ReplicaId(topic.name(), topic.id(), partition, broker);
+        boolean sent = replicas.send(
+                replica, new PartitionCommand.TransferLeadership(broker, OptionalInt.of(target), replies));
+        if (!sent) {
+            retryLater(nextReplica());
+        } else if (lastFailure != TransferFailure.BEHIND) { // keep the more informative reason
+            lastFailure = TransferFailure.NO_RESPONSE;
+        }
+        return this;
+    }
+
+    private void retryLater(int broker) {
+        timers.startSingleTimer(new Retry(broker), RETRY_DELAY);
+    }
+
+    private int nextReplica() {
+        List<Integer> all = topic.replicas(partition);
+        return all.get((all.indexOf(currentBroker) + 1) % all.size());
+    }
+
+    private Behavior<Command> onReplied(PartitionReply reply) {
+        if (reply.requestId() != currentBroker) {
+            return this; // a late reply from an earlier attempt
+        } else if (reply instanceof PartitionReply.LeadershipTransferred) {
+            return finish(Optional.empty());
+        } else if (reply instanceof PartitionReply.TransferFailed rejection && rejection.reason() == TransferFailure.BEHIND) {
+            lastFailure = TransferFailure.BEHIND;
+            retryLater(currentBroker);
+            return this;
+        } else if (reply instanceof PartitionReply.TransferFailed rejection) {
+            return finish(rejection.reason() == TransferFailure.ALREADY_LEADER ? Optional.empty() : Optional.of(rejection.reason()));
+        }
+        lastFailure = TransferFailure.NO_LEADER;
+        if (reply instanceof PartitionReply.NotLeader rejection
+                && rejection.leader().isPresent()
+                && rejection.leader().getAsInt() != currentBroker) {
+            return sendTo(rejection.leader().getAsInt());
+        }
+        retryLater(nextReplica());
+        return this;
+    }
+
+    private Behavior<Command> finish(Optional<TransferFailure> failure) {
+        replyTo.tell(new Result(id, failure));
+        return Behaviors.stopped();
+    }
+}

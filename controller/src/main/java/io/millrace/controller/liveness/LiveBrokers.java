@@ -1,0 +1,60 @@
+package io.millrace.controller.liveness;
+
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * The brokers that are currently reachable: the cluster members that are Up and not unreachable from this broker.
+ *
+ * @param members the members' addresses, including their uid, by broker id. There is normally one per id, but two
+ *     brokers may be misconfigured with the same id.
+ * @param full the brokers that reject records because their disks are full; they get new replicas only as a last resort
+ */
+public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, NavigableSet<Integer> full) {
+    public static final LiveBrokers NONE = new LiveBrokers(new TreeMap<>());
+
+    public LiveBrokers {
+        NavigableMap<Integer, NavigableSet<String>> copy = new TreeMap<>();
+        for (Map.Entry<Integer, NavigableSet<String>> entry : members.entrySet()) {
+            if (!entry.getValue().isEmpty()) {
+                copy.put(entry.getKey(), Collections.unmodifiableNavigableSet(new TreeSet<>(entry.getValue())));
+            }
+        }
+        members = Collections.unmodifiableNavigableMap(copy);
+        full = Collections.unmodifiableNavigableSet(new TreeSet<>(full));
+    }
+
+    /** Creates an instance without disk information. */
+    public LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members) {
+        this(members, Collections.emptyNavigableSet());
+    }
+
+    public LiveBrokers withFullDisks(NavigableSet<Integer> brokers) {
+        return new LiveBrokers(members, brokers);
+    }
+
+    public NavigableSet<Integer> ids() {
+        return members.navigableKeySet();
+    }
+
+    public boolean contains(int brokerId) {
+        return members.containsKey(brokerId);
+    }
+
+    public boolean containsMajorityOf(Collection<Integer> brokers) {
+        return brokers.stream().filter(this::contains).count() > brokers.size() / 2;
+    }
+
+    /** Returns the other live members that have this broker id. */
+    public SortedSet<String> otherMembersWithId(int brokerId, String memberAddress) {
+        SortedSet<String> others = new TreeSet<>(members.getOrDefault(brokerId, Collections.emptyNavigableSet()));
+        others.remove(memberAddress);
+        return others;
+    }
+}

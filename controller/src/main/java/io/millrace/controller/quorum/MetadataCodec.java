@@ -1,0 +1,153 @@
+package io.millrace.controller.quorum;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.core.StreamReadFeature;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MapperFeature;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.partition.raft.model.Payload;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/**
+ * The JSON encoding of the commands and snapshots of the {@code __metadata} group. JSON is used because commands are
+ * rare and operators read them when troubleshooting.
+ *
+ * <pre>{@code {"v":2,"type":"delete-topic","epoch":3,"name":"orders","topicId":17}}</pre>
+ *
+ * <p>The fields are the components of the command's record. Later versions read them from disk, so a component must
+ * never be renamed or change its meaning. A golden file in the tests pins the format.
+ *
+ * <p>Decoding is strict: an unknown type, version or field, or a missing field, is an error. A replica that skipped
+ * unknown data would diverge from the others.
+ */
+public final class MetadataCodec {
+    private static final int VERSION = 2;
+    private static final String VERSION_FIELD = "v";
+    private static final String TYPE_FIELD = "type";
+    /** These names are stored in the log and must never change. */
+    private static final Map<String, Class<? extends MetadataCommand>> TYPES = Map.ofEntries(
+            Map.entry("claim-controller", MetadataCommand.ClaimController.class),
+            Map.entry("register-broker", MetadataCommand.RegisterBroker.class),
+            Map.entry("create-topic", MetadataCommand.CreateTopic.class),
+            Map.entry("alter-topic", MetadataCommand.AlterTopic.class),
+            Map.entry("delete-topic", MetadataCommand.DeleteTopic.class),
+            Map.entry("allocate-producer-ids", MetadataCommand.AllocateProducerIds.class),
+            Map.entry("reassign-partitions", MetadataCommand.ReassignPartitions.class),
+            Map.entry("complete-reassignments", MetadataCommand.CompleteReassignments.class),
+            Map.entry("set-broker-state", MetadataCommand.SetBrokerState.class),
+            Map.entry("unregister-broker", MetadataCommand.UnregisterBroker.class),
+            Map.entry("set-broker-settings", MetadataCommand.SetBrokerSettings.class),
+            Map.entry("set-rebalancing", MetadataCommand.SetRebalancing.class),
+            Map.entry("set-voters", MetadataCommand.SetVoters.class));
+
+    private static final Map<Class<? extends MetadataCommand>, String> NAMES =
+            TYPES.entrySet().stream().collect(Collectors.toUnmodifiableMap(Map.Entry::getValue, Map.Entry::getKey));
+
+    private static final JsonMapper JSON = JsonMapper.builder()
+            .addModule(new Jdk8Module())
+            .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+            .enable(
+                    DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES,
+                    DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES,
+                    DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES,
+                    DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES,
+                    DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+            .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
+            .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)
+            .build();
+
+    private MetadataCodec() {}
+
+    public static Payload encode(MetadataCommand command) {
+        return Payload.wrap(toJson(command).getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * Decodes the output of {@link #encode}.
+     *
+     * @throws MetadataFormatException if the payload was not produced by {@code encode}
+     */
+    public static MetadataCommand decode(Payload payload) {
+        try {
+            return fromTree(JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes()));
+        } catch (IOException e) {
+            throw malformed(e);
+        }
+    }
+
+    /**
+     * Encodes the whole metadata for a snapshot. Equal metadata yields identical bytes.
+     *
+     * <pre>{@code {"v":2,"clusterId":"6f9619ff","controllerEpoch":3,"controllerId":1,"brokers":{…},"topics":{…},"appliedIndex":99}}</pre>
+     */
+    static Payload encodeState(ClusterMetadata metadata) {
+        ObjectNode state = JSON.createObjectNode();
+        state.put(VERSION_FIELD, VERSION);
+        state.setAll((ObjectNode) JSON.valueToTree(metadata));
+        return Payload.wrap(state.toString().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /**
+     * Decodes the output of {@link #encodeState}.
+     *
+     * @throws MetadataFormatException if the payload was not produced by {@code encodeState}
+     */
+    static ClusterMetadata decodeState(Payload payload) {
+        try {
+            JsonNode tree = JSON.readTree(payload.array(), payload.arrayOffset(), payload.sizeBytes());
+            return JSON.treeToValue(withoutVersion(tree), ClusterMetadata.class);
+        } catch (IOException e) {
+            throw malformed(e);
+        }
+    }
+
+    public static String toJson(MetadataCommand command) {
+        ObjectNode envelope = JSON.createObjectNode();
+        envelope.put(VERSION_FIELD, VERSION);
+        envelope.put(TYPE_FIELD, NAMES.get(command.getClass()));
+        envelope.setAll((ObjectNode) JSON.valueToTree(command));
+        return envelope.toString();
+    }
+
+    static MetadataCommand fromJson(String json) {
+        try {
+            return fromTree(JSON.readTree(json));
+        } catch (JsonProcessingException e) {
+            throw malformed(e);
+        }
+    }
+
+    private static MetadataCommand fromTree(JsonNode tree) throws JsonProcessingException {
+        ObjectNode envelope = withoutVersion(tree);
+        JsonNode name = envelope.remove(TYPE_FIELD);
+        Class<? extends MetadataCommand> type = name == null ? null : TYPES.get(name.asText());
+        if (type == null) {
+            throw new MetadataFormatException("unknown metadata command type " + name);
+        }
+        return JSON.treeToValue(envelope, type);
+    }
+
+    private static ObjectNode withoutVersion(JsonNode tree) {
+        if (!(tree instanceof ObjectNode envelope)) {
+            throw new MetadataFormatException("malformed metadata: not a JSON object");
+        }
+        JsonNode version = envelope.remove(VERSION_FIELD);
+        if (version == null || !version.isInt() || version.intValue() != VERSION) {
+            throw new MetadataFormatException(
+                    "unsupported metadata format version " + version + "; this broker reads version " + VERSION);
+        }
+        return envelope;
+    }
+
+    private static MetadataFormatException malformed(IOException cause) {
+        return new MetadataFormatException("malformed metadata: " + cause.getMessage(), cause);
+    }
+}

@@ -1,0 +1,174 @@
+package io.millrace.controller.reassignment;
+
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.Controller;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.Reassignment;
+import io.millrace.controller.metadata.ReassignmentCause;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.placement.ReplicaBalancer;
+import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.controller.placement.ReplicaWeights;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
+
+/**
+ * The part of the {@link Controller} actor that balances replicas across brokers, on request or automatically.
+ *
+ * <p>The metadata records whether a rebalance is running and which reassignments belong to it, so the next controller
+ * can resume it. That controller learns the partition weights from new load reports.
+ */
+public final class ReplicaBalanceManager {
+    /** Enough to show the outcome of a plan. */
+    private static final int MOVES_MAX = 1_000;
+
+    /**
+     * Consecutive cycles in which a rebalance must be advised before it starts automatically. This ignores short load
+     * spikes.
+     */
+    private static final int ADVISED_CYCLES = 6;
+
+    private final Supplier<ControllerSettings.ReassignmentSettings> settings;
+
+    /**
+     * The partition weights, frozen when the rebalance starts. The new leader of a reassigned partition underreports
+     * its load at first, so live weights would keep sending replicas to that broker. Empty on a controller that took
+     * over mid-rebalance and has no reports yet.
+     */
+    private Optional<ReplicaWeights> weights = Optional.empty();
+
+    /** Whether the latest check found nothing left to do. */
+    private boolean isDone;
+
+    private int advisedCycles;
+    /** What blocked rebalancing in the latest cycle, if anything. */
+    private Optional<String> blockedReason = Optional.empty();
+
+    private String balanceStatus = "";
+
+    /** @param settings read on every use */
+    public ReplicaBalanceManager(Supplier<ControllerSettings.ReassignmentSettings> settings) {
+        this.settings = settings;
+    }
+
+    /** Resets the state when the controller is no longer active. */
+    public void reset() {
+        weights = Optional.empty();
+        isDone = false;
+        advisedCycles = 0;
+    }
+
+    /** Returns a human-readable status. */
+    public String status(ClusterMetadata metadata) {
+        return metadata.rebalancing()
+                ? "rebalancing" + blockedReason.map(reason -> ", but blocked: " + reason).orElse("")
+                : blockedReason.map(reason -> "waits: " + reason).orElse(balanceStatus);
+    }
+
+    /** Returns the plan for a dry run. */
+    public ControllerReply dryRun(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights currentWeights) {
+        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.full(), currentWeights, MOVES_MAX);
+        return plan.blockedReason().isPresent()
+                ? rejection(plan.blockedReason().get())
+                : toReply(plan, metadata, metadata.rebalancing());
+    }
+
+    /** @param mode {@code BEGIN} or {@code STOP} */
+    public ControllerResult decide(
+            ControllerCommand.RebalanceReplicas.Mode mode,
+            ClusterMetadata metadata,
+            LiveBrokers live,
+            ReplicaWeights currentWeights) {
+        boolean starts = mode == ControllerCommand.RebalanceReplicas.Mode.BEGIN;
+        ReplicaBalancer.Plan plan =
+                ReplicaBalancer.plan(metadata, live.ids(), live.full(), currentWeights, starts ? MOVES_MAX : 0);
+        if (starts && plan.blockedReason().isPresent()) {
+            return new ControllerResult.Respond(rejection(plan.blockedReason().get()));
+        }
+        ControllerReply.ReplicasPlanned reply = toReply(plan, metadata, starts);
+        if (metadata.rebalancing() == starts) {
+            return new ControllerResult.Respond(reply);
+        }
+        weights = Optional.of(currentWeights);
+        return new ControllerResult.Submit(
+                new MetadataCommand.SetRebalancing(metadata.controllerEpoch(), starts), Optional.of(reply));
+    }
+
+    /** Returns a non-retriable rejection, because the condition may last a long time. */
+    private static ControllerReply rejection(String blockedReason) {
+        return new ControllerReply.Refused("replicas cannot be rebalanced while " + blockedReason);
+    }
+
+    private static ControllerReply.ReplicasPlanned toReply(
+            ReplicaBalancer.Plan plan, ClusterMetadata metadata, boolean inProgress) {
+        return new ControllerReply.ReplicasPlanned(
+                plan.moves(), plan.before(), plan.after(), plan.advised(), inProgress, metadata.appliedIndex());
+    }
+
+    public void cycle(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights currentWeights) {
+        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.full(), currentWeights, 1);
+        advisedCycles = plan.advised() && !metadata.rebalancing() ? advisedCycles + 1 : 0;
+        if (weights.isEmpty() || !metadata.rebalancing()) {
+            weights = Optional.of(currentWeights);
+        }
+        blockedReason = plan.blockedReason();
+        balanceStatus = plan.advised() ? "uneven: " + plan.moves().get(0).reason() : "balanced";
+    }
+
+    /** Returns the next reassignments, most important first. There may be more than the concurrency limit allows. */
+    List<PlannedReassignment> next(ClusterMetadata metadata, LiveBrokers live) {
+        isDone = false;
+        List<PlannedReassignment> rollbacks = rollbacks(metadata);
+        if (!metadata.rebalancing()) {
+            return rollbacks; // the rebalance was stopped
+        }
+        advisedCycles = 0;
+        if (weights.isEmpty()) {
+            return List.of();
+        }
+        int limit =
+                settings.get().perBrokerMax() * Math.max(1, metadata.brokers().size());
+        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.full(), weights.get(), limit);
+        isDone = rollbacks.isEmpty() && plan.blockedReason().isEmpty() && plan.moves().isEmpty();
+        return plan.moves();
+    }
+
+    /**
+     * Returns whether the metadata's rebalancing flag should be toggled. Call this only when there are no reassignments
+     * to start.
+     */
+    boolean shouldToggleRebalancing(ClusterMetadata metadata) {
+        return metadata.rebalancing() ? isDone : settings.get().autoRebalance() && advisedCycles >= ADVISED_CYCLES;
+    }
+
+    /** Returns the reassignments that revert the rebalancing ones in progress. */
+    private static List<PlannedReassignment> rollbacks(ClusterMetadata metadata) {
+        List<PlannedReassignment> rollbacks = new ArrayList<>();
+        for (TopicMetadata topic : metadata.topics().values()) {
+            topic.reassignments().forEach((partition, reassignment) -> {
+                if (isActiveRebalance(reassignment)) {
+                    rollbacks.add(new PlannedReassignment(
+                            topic.name(),
+                            topic.id(),
+                            partition,
+                            topic.targetReplicas(partition),
+                            topic.replicas(partition),
+                            ReassignmentCause.REQUESTED,
+                            "the rebalance was stopped"));
+                }
+            });
+        }
+        return rollbacks;
+    }
+
+    private static boolean isActiveRebalance(Reassignment reassignment) {
+        return reassignment.cause() == ReassignmentCause.BALANCE && reassignment.target().isPresent();
+    }
+}

@@ -1,0 +1,36 @@
+package io.millrace.controller;
+
+import io.millrace.controller.quorum.ProposalOutcome;
+import io.millrace.controller.api.ControllerReply;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+class ReplyFormatterTest {
+    /** Matches a record's default string form, such as {@code Refused[problem=no]}. */
+    private static final String RECORD = ".*[A-Z]\\w*\\[\\w*=?.*";
+
+    @ParameterizedTest
+    @MethodSource("io.millrace.controller.ControlMessagesTest#replies") // one of each type
+    void everyReplyHasADescription(ControllerReply reply) {
+        assertThat(ReplyFormatter.format(reply)).isNotBlank().doesNotMatch(RECORD);
+    }
+
+    @ParameterizedTest
+    @MethodSource("io.millrace.controller.ControlMessagesTest#notApplied")
+    void everyUnappliedProposalOutcomeHasADescription(ProposalOutcome outcome) {
+        assertThat(ReplyFormatter.format(outcome)).isNotBlank().doesNotMatch(RECORD);
+    }
+
+    @Test
+    void formatsTypicalReplies() {
+        assertThat(ReplyFormatter.format(new ControllerReply.Refused("broker 4 is drained")))
+                .isEqualTo("refused: broker 4 is drained");
+        assertThat(ReplyFormatter.format(new ControllerReply.ProducerIdsAllocated(9_000, 1_000, 9)))
+                .isEqualTo("ids 9000 to 9999");
+        assertThat(ReplyFormatter.format(new ControllerReply.UnknownPartition("orders", 9, 3)))
+                .isEqualTo("refused: unknown partition orders-9; the topic has 3 partitions");
+    }
+}

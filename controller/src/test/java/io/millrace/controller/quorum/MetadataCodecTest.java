@@ -1,0 +1,184 @@
+package io.millrace.controller.quorum;
+
+import io.millrace.controller.Samples;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.millrace.controller.metadata.BrokerState;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.metadata.ReassignmentCause;
+import io.millrace.partition.raft.model.Payload;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class MetadataCodecTest {
+    private static final TreeMap<String, String> FLUSHED_BY_OS = new TreeMap<>(Map.of("flush.policy", "os"));
+
+    /** The commands of the golden file, in order. Append to both; never change existing ones. */
+    private static final List<MetadataCommand> COMMANDS = List.of(
+            new MetadataCommand.ClaimController(4, 2, "6f9619ff"),
+            new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), Samples.broker(1)),
+            new MetadataCommand.RegisterBroker(5, Optional.of("6f9619ff"), Optional.of("old"), Samples.broker(2)),
+            Samples.createTopic(5, "orders", 2, List.of(List.of(1, 2), List.of(2, 1))),
+            Samples.createTopic(5, "logs", 1, List.of(List.of(1)), FLUSHED_BY_OS),
+            new MetadataCommand.DeleteTopic(5, "orders", 17),
+            new MetadataCommand.AlterTopic(5, "orders", 17, FLUSHED_BY_OS, List.of(List.of(2, 1))),
+            new MetadataCommand.AlterTopic(5, "orders", 17, new TreeMap<>(), List.of()),
+            new MetadataCommand.AllocateProducerIds(5, 2),
+            new MetadataCommand.ReassignPartitions(
+                    5,
+                    List.of(
+                            new MetadataCommand.PartitionTarget(
+                                    "orders", 17, 0, List.of(1, 3), ReassignmentCause.REQUESTED),
+                            new MetadataCommand.PartitionTarget(
+                                    "orders", 17, 1, List.of(3, 2), ReassignmentCause.BROKER_LOST))),
+            new MetadataCommand.CompleteReassignments(
+                    5, List.of(new MetadataCommand.PartitionReassigned("orders", 17, 0, 21))),
+            new MetadataCommand.SetBrokerState(5, 2, BrokerState.DRAINING),
+            new MetadataCommand.SetBrokerState(5, 2, BrokerState.ACTIVE),
+            new MetadataCommand.UnregisterBroker(5, 2),
+            new MetadataCommand.RegisterBroker(5, Optional.empty(), Optional.empty(), Samples.withCapacity(3, 2.5)),
+            new MetadataCommand.ReassignPartitions(
+                    5,
+                    List.of(
+                            new MetadataCommand.PartitionTarget(
+                                    "orders", 17, 0, List.of(1, 3), ReassignmentCause.DRAIN),
+                            new MetadataCommand.PartitionTarget(
+                                    "orders", 17, 1, List.of(3, 2), ReassignmentCause.BALANCE))),
+            new MetadataCommand.SetBrokerSettings(
+                    5, OptionalInt.empty(), new TreeMap<>(Map.of("reassignment.max-per-broker", "2"))),
+            new MetadataCommand.SetBrokerSettings(5, OptionalInt.of(2), new TreeMap<>()),
+            new MetadataCommand.SetRebalancing(5, true),
+            new MetadataCommand.SetVoters(5, new TreeSet<>(List.of(1, 2, 4)), new TreeSet<>(List.of(3))));
+
+    @Test
+    void commandFormatMatchesTheGoldenFile() throws IOException {
+        List<String> golden = golden("metadata-commands-v2.jsonl");
+
+        assertThat(COMMANDS.stream().map(MetadataCodec::toJson)).isEqualTo(golden);
+        assertThat(golden.stream().map(MetadataCodecTest::decode)).isEqualTo(COMMANDS);
+    }
+
+    @Test
+    void snapshotFormatMatchesTheGoldenFile() throws IOException {
+        ClusterMetadata metadata = Samples.cluster(Set.of(1), 1, 2);
+        for (MetadataCommand command : List.of(
+                new MetadataCommand.RegisterBroker(1, Optional.empty(), Optional.empty(), Samples.withCapacity(3, 2.5)),
+                Samples.createTopic(1, "orders", 1, List.of(List.of(1), List.of(1))),
+                new MetadataCommand.AlterTopic(1, "orders", 5, FLUSHED_BY_OS, List.of(List.of(1))),
+                reassign(0, 2),
+                reassign(0, 3),
+                reassign(1, 2),
+                new MetadataCommand.CompleteReassignments(
+                        1, List.of(new MetadataCommand.PartitionReassigned("orders", 5, 1, 9))),
+                new MetadataCommand.SetBrokerState(1, 1, BrokerState.DRAINING),
+                new MetadataCommand.SetBrokerSettings(
+                        1, OptionalInt.empty(), new TreeMap<>(Map.of("reassignment.max-per-broker", "2"))),
+                new MetadataCommand.SetBrokerSettings(
+                        1, OptionalInt.of(2), new TreeMap<>(Map.of("reassignment.max-per-broker", "3"))),
+                new MetadataCommand.SetRebalancing(1, true),
+                new MetadataCommand.SetVoters(1, new TreeSet<>(List.of(2, 3)), new TreeSet<>(List.of(1))))) {
+            metadata = Samples.apply(metadata, command);
+        }
+        metadata = metadata.applyConfiguration(metadata.appliedIndex() + 1, Set.of(1, 2), Set.of(2));
+
+        Payload encoded = MetadataCodec.encodeState(metadata);
+
+        assertThat(new String(encoded.toByteArray(), StandardCharsets.UTF_8))
+                .isEqualTo(String.join("", golden("metadata-snapshot-v2.json")));
+        assertThat(MetadataCodec.decodeState(encoded)).isEqualTo(metadata);
+        assertThat(MetadataCodec.decodeState(MetadataCodec.encodeState(ClusterMetadata.EMPTY)))
+                .isEqualTo(ClusterMetadata.EMPTY);
+    }
+
+    private static MetadataCommand reassign(int partition, int broker) {
+        return new MetadataCommand.ReassignPartitions(
+                1,
+                List.of(new MetadataCommand.PartitionTarget(
+                        "orders", 5, partition, List.of(broker), ReassignmentCause.REQUESTED)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "null", "{}", "{\"v\":2}", "{\"v\":1,\"appliedIndex\":0}"})
+    void malformedSnapshotIsRejected(String json) {
+        Payload bytes = Payload.wrap(json.getBytes(StandardCharsets.UTF_8));
+        assertThatThrownBy(() -> MetadataCodec.decodeState(bytes)).isInstanceOf(MetadataFormatException.class);
+    }
+
+    @Test
+    void goldenFileCoversEveryCommandType() {
+        assertThat(COMMANDS.stream().<Class<?>>map(Object::getClass).distinct())
+                .containsExactlyInAnyOrder(MetadataCommand.class.getPermittedSubclasses());
+    }
+
+    @Test
+    void commandsRoundTrip() {
+        assertThat(COMMANDS).allSatisfy(command -> assertThat(MetadataCodec.decode(MetadataCodec.encode(command)))
+                .isEqualTo(command));
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "",
+                "garbage",
+                "null",
+                "17",
+                "[]",
+                "{}",
+                "{\"v\":2}",
+                "{\"v\":2,\"type\":\"rename-topic\",\"epoch\":1}",
+                "{\"v\":1,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17}",
+                "{\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\"}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":null}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":null,\"topicId\":17}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":\"17\"}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17.5}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17,\"force\":true}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"epoch\":6,\"name\":\"orders\",\"topicId\":17}",
+                "{\"v\":2,\"type\":\"delete-topic\",\"epoch\":5,\"name\":\"orders\",\"topicId\":17} x",
+                "{\"v\":2,\"type\":\"create-topic\",\"epoch\":5,\"name\":\"a\",\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\",\"settings\":{},\"replicationFactor\":1,\"assignment\":[null]}",
+                "{\"v\":2,\"type\":\"create-topic\",\"epoch\":5,\"name\":\"a\",\"uuid\":\"0b0e7f3c-5a52-4f6b-9d1e-2c3a4b5c6d7e\",\"settings\":{},\"replicationFactor\":1,\"assignment\":[[null]]}",
+            })
+    void malformedCommandIsRejected(String json) {
+        assertThatThrownBy(() -> decode(json)).isInstanceOf(MetadataFormatException.class);
+        assertThatThrownBy(() -> MetadataCodec.fromJson(json)).isInstanceOf(MetadataFormatException.class);
+    }
+
+    @Test
+    void truncatedCommandIsRejected() {
+        for (MetadataCommand command : COMMANDS) {
+            Payload whole = MetadataCodec.encode(command);
+            for (int length = 0; length < whole.sizeBytes(); length++) {
+                Payload truncated = Payload.wrap(whole.toByteArray(), 0, length);
+                assertThatThrownBy(() -> MetadataCodec.decode(truncated)).isInstanceOf(MetadataFormatException.class);
+            }
+        }
+    }
+
+    private static MetadataCommand decode(String json) {
+        return MetadataCodec.decode(Payload.wrap(json.getBytes(StandardCharsets.UTF_8)));
+    }
+
+    private static List<String> golden(String name) throws IOException {
+        try (InputStream file = MetadataCodecTest.class.getResourceAsStream("/io/millrace/controller/" + name)) {
+            return new String(Objects.requireNonNull(file).readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .toList();
+        }
+    }
+}

@@ -1,0 +1,189 @@
+package io.millrace.partition.hosting;
+
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.ChildFailed;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.Terminated;
+import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.Receive;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The sharded entity that supervises one replica. When the replica has quarantined a corrupted log, or its disk has
+ * free space again, the supervisor replaces it with a fresh instance, as a broker restart would. A replica that has
+ * failed permanently keeps running to report its error.
+ *
+ * <p>Only messages addressed by {@link ReplicaId} pass through the supervisor. Callers that have the replica's ActorRef
+ * use it directly.
+ */
+public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
+    private static final Duration REOPEN_AFTER_MIN = Duration.ofSeconds(1);
+    private static final Duration REOPEN_AFTER_MAX = Duration.ofMinutes(1);
+
+    private final Function<InstanceContext, Behavior<ReplicaMessage>> replicaFactory;
+    private final LongSupplier monotonicMillis;
+    private final Deletion deletion;
+
+    private ActorRef<ReplicaMessage> replica;
+    private long startedMillis;
+    private Duration reopenAfter = REOPEN_AFTER_MIN;
+    private boolean deleting;
+    private PartitionControl.@Nullable Reassign reassignment;
+
+    /**
+     * The parameters of one replica instance.
+     *
+     * @param reopenAfter the minimum delay before a restart if the disk is full; it grows with each unsuccessful
+     *     restart
+     * @param supervisor notified when the replica has closed its files and can be replaced. The replica keeps
+     *     responding to requests until it receives {@link ReplicaMessage.Stop}.
+     */
+    public record InstanceContext(Duration reopenAfter, ActorRef<RestartRequest> supervisor) {}
+
+    /** Sent by a replica that has closed its files and needs to be replaced. */
+    public record RestartRequest(ActorRef<ReplicaMessage> replica) implements ReplicaMessage {}
+
+    /** Deletes the files of a stopped replica, which may have failed before deleting them itself. Blocks. */
+    @FunctionalInterface
+    public interface Deletion {
+        void run() throws IOException;
+    }
+
+    private enum Deleted implements ReplicaMessage {
+        INSTANCE
+    }
+
+    /**
+     * Creates the supervisor's behavior.
+     *
+     * @param replicaFactory creates a replica instance; an instance can also trigger a restart by stopping
+     */
+    public static Behavior<ReplicaMessage> create(
+            LongSupplier monotonicMillis, Deletion deletion, Function<InstanceContext, Behavior<ReplicaMessage>> replicaFactory) {
+        return Behaviors.setup(actor -> new ReplicaSupervisor(actor, monotonicMillis, deletion, replicaFactory));
+    }
+
+    private ReplicaSupervisor(
+            ActorContext<ReplicaMessage> actor,
+            LongSupplier monotonicMillis,
+            Deletion deletion,
+            Function<InstanceContext, Behavior<ReplicaMessage>> replicaFactory) {
+        super(actor);
+        this.deletion = deletion;
+        this.replicaFactory = replicaFactory;
+        this.monotonicMillis = monotonicMillis;
+        this.replica = start();
+    }
+
+    private ActorRef<ReplicaMessage> start() {
+        startedMillis = monotonicMillis.getAsLong();
+        ActorRef<ReplicaMessage> started = getContext()
+                .spawnAnonymous(replicaFactory.apply(
+                        new InstanceContext(reopenAfter, getContext().getSelf().narrow())));
+        getContext().watch(started);
+        if (reassignment != null) {
+            started.tell(reassignment);
+        }
+        return started;
+    }
+
+    @Override
+    public Receive<ReplicaMessage> createReceive() {
+        return newReceiveBuilder()
+                .onSignal(ChildFailed.class, this::onFailed)
+                .onSignal(
+                        Terminated.class,
+                        terminated -> replica.equals(terminated.getRef().<ReplicaMessage>unsafeUpcast()) ? onTerminated() : this)
+                .onMessage(RestartRequest.class, this::onRestartRequest)
+                .onMessageEquals(Deleted.INSTANCE, Behaviors::stopped)
+                .onMessageEquals(ReplicaMessage.Delete.INSTANCE, this::onDelete)
+                .onMessage(PartitionControl.Reassign.class, this::onReassign)
+                .onAnyMessage(this::onMessage)
+                .build();
+    }
+
+    private Behavior<ReplicaMessage> onMessage(ReplicaMessage message) {
+        replica.tell(message);
+        return this;
+    }
+
+    /** Remembers the reassignment, so that a restarted replica receives it too. */
+    private Behavior<ReplicaMessage> onReassign(PartitionControl.Reassign message) {
+        reassignment = message;
+        return onMessage(message);
+    }
+
+    private Behavior<ReplicaMessage> onDelete() {
+        deleting = true;
+        return onMessage(ReplicaMessage.Delete.INSTANCE);
+    }
+
+    /** Replaces the replica. The old instance still responds to the messages already forwarded to it. */
+    private Behavior<ReplicaMessage> onRestartRequest(RestartRequest request) {
+        if (!deleting && request.replica().equals(replica)) {
+            restart();
+            request.replica().tell(ReplicaMessage.Stop.INSTANCE);
+        }
+        return this;
+    }
+
+    private Behavior<ReplicaMessage> onTerminated() {
+        if (deleting) {
+            deleteFiles();
+        } else {
+            restart();
+        }
+        return this;
+    }
+
+    /** Deletes the files in a child actor, so that the supervisor cannot terminate before the deletion is done. */
+    private void deleteFiles() {
+        ActorRef<ReplicaMessage> self = getContext().getSelf();
+        getContext()
+                .spawnAnonymous(
+                        Behaviors.setup(child -> {
+                            try {
+                                deletion.run();
+                            } catch (IOException | RuntimeException e) {
+                                child.getLog()
+                                        .warn("Cannot delete a replica's files; they will be deleted when the broker restarts", e);
+                            } finally {
+                                self.tell(Deleted.INSTANCE);
+                            }
+                            return Behaviors.stopped();
+                        }),
+                        DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
+    }
+
+    private void restart() {
+        boolean failedQuickly = monotonicMillis.getAsLong() - startedMillis
+                < REOPEN_AFTER_MAX.multipliedBy(2).toMillis();
+        reopenAfter = failedQuickly ? Collections.min(List.of(reopenAfter.multipliedBy(2), REOPEN_AFTER_MAX)) : REOPEN_AFTER_MIN;
+        replica = start();
+    }
+
+    /**
+     * Handles a bug in the replica. The supervisor stops rather than restarting it into the same failure; sharding
+     * starts it again on the next message.
+     */
+    private Behavior<ReplicaMessage> onFailed(ChildFailed failed) {
+        getContext().getLog().error("Replica stopped with an unexpected error", failed.getCause());
+        if (deleting) {
+            return replica.equals(failed.getRef().<ReplicaMessage>unsafeUpcast()) ? onTerminated() : this;
+        }
+        return Behaviors.stopped();
+    }
+}

@@ -1,0 +1,122 @@
+package io.millrace.partition.hosting;
+
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import akka.actor.typed.Behavior;
+import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import akka.actor.typed.javadsl.Receive;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.raft.log.EntriesUnavailableException;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.log.cache.OpenLogs.OpenLog;
+import java.io.IOException;
+import java.nio.file.FileSystemException;
+import java.nio.file.NoSuchFileException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A background scrubber that repeatedly reads all logs of a broker at a limited rate, so that corruption is found while
+ * other replicas still have the data. It blocks and must run on {@link ReplicaContext#LOG_DISPATCHER}.
+ *
+ * <p>Reads go through the page cache, so corruption on disk is found only once a page is reloaded. After the first
+ * error in a log, the scrubber moves to the next log, because that replica must be rebuilt anyway.
+ */
+public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
+    private static final int CHUNK_BYTES = 256 * 1024;
+    /** The minimum cost charged per read, so that thousands of small logs are also rate-limited. */
+    private static final int CHUNK_BYTES_MIN = 4 * 1024;
+
+    public sealed interface Command {}
+
+    private enum Next implements Command {
+        INSTANCE
+    }
+
+    private final TimerScheduler<Command> timers;
+    private final OpenLogs logs;
+    private final long bytesPerSecond;
+    private final Duration interval;
+
+    /** The replica being read or last read. The empty string sorts before every name. */
+    private String replica = "";
+
+    private Optional<OpenLog> open = Optional.empty();
+    private long nextIndex;
+
+    /**
+     * Creates the scrubber's behavior.
+     *
+     * @param bytesPerSecond the read rate; must be positive
+     * @param interval the pause before each pass
+     */
+    public static Behavior<Command> create(OpenLogs logs, long bytesPerSecond, Duration interval) {
+        return Behaviors.setup(
+                context -> Behaviors.withTimers(timers -> new Scrubber(context, timers, logs, bytesPerSecond, interval)));
+    }
+
+    private Scrubber(
+            ActorContext<Command> context,
+            TimerScheduler<Command> timers,
+            OpenLogs logs,
+            long bytesPerSecond,
+            Duration interval) {
+        super(context);
+        this.timers = timers;
+        this.logs = logs;
+        this.bytesPerSecond = bytesPerSecond;
+        this.interval = interval;
+        timers.startSingleTimer(Next.INSTANCE, interval);
+    }
+
+    @Override
+    public Receive<Command> createReceive() {
+        return newReceiveBuilder().onMessageEquals(Next.INSTANCE, this::onNext).build();
+    }
+
+    private Behavior<Command> onNext() {
+        if (open.isEmpty()) {
+            open = logs.after(replica);
+            if (open.isEmpty()) {
+                replica = "";
+                timers.startSingleTimer(Next.INSTANCE, interval);
+                return this;
+            }
+            replica = open.get().replica();
+            nextIndex = open.get().log().firstIndex();
+        }
+        long bytes = Math.max(CHUNK_BYTES_MIN, readChunk(open.get()));
+        timers.startSingleTimer(Next.INSTANCE, Duration.ofNanos(bytes * 1_000_000_000 / bytesPerSecond));
+        return this;
+    }
+
+    /** Reads the next chunk and returns its size. Finishes the log at its end or on an error. */
+    private long readChunk(OpenLog from) {
+        try {
+            List<Entry> entries = from.log().read(nextIndex, Long.MAX_VALUE, CHUNK_BYTES);
+            if (entries.isEmpty()) {
+                open = Optional.empty();
+                from.log().closeReadFiles(); // the log may otherwise be idle
+                return 0;
+            }
+            nextIndex += entries.size();
+            return entries.stream()
+                    .mapToLong(entry -> entry.payload().sizeBytes())
+                    .sum();
+        } catch (EntriesUnavailableException e) {
+            open = Optional.empty(); // closed or truncated in the meantime; the next pass reads its new state
+        } catch (FileSystemException e) {
+            open = Optional.empty();
+            if (e instanceof NoSuchFileException) {
+                from.onCorruption().accept("a log file is missing: " + e.getMessage());
+            } // Other errors, such as too many open files, do not indicate corruption.
+        } catch (IOException | RuntimeException e) {
+            open = Optional.empty();
+            from.onCorruption().accept(String.valueOf(e.getMessage()));
+        }
+        return 0;
+    }
+}

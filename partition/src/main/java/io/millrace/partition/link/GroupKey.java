@@ -1,8 +1,0 @@
-package io.millrace.partition.link;
-
-/**
- * Identifies the Raft group (a topic partition) that a frame is addressed to.
- *
- * @param topicId 0 for the metadata group
- */
-public record GroupKey(long topicId, int partition) {}

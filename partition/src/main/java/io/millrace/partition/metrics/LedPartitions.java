@@ -1,0 +1,23 @@
+package io.millrace.partition.metrics;
+
+import io.millrace.partition.raft.routing.ReplicaId;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
+
+/** The partitions that this broker leads, with their load meters. Thread-safe. */
+public final class LedPartitions {
+    private final Map<ReplicaId, LoadMeter> meters = new ConcurrentHashMap<>();
+
+    public void add(ReplicaId replica, LoadMeter meter) {
+        meters.put(replica, meter);
+    }
+
+    public void remove(ReplicaId replica) {
+        meters.remove(replica);
+    }
+
+    public void forEach(BiConsumer<ReplicaId, LoadMeter> action) {
+        meters.forEach(action);
+    }
+}

@@ -1,0 +1,65 @@
+package io.millrace.partition.metrics;
+
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Counters for the traffic that a replica has served as leader since it started. Only the replica's actor writes them,
+ * at the cost of a plain field write. Any thread may read them and may see slightly stale values.
+ */
+public final class LoadMeter {
+    private final AtomicLong bytesIn = new AtomicLong();
+    private final AtomicLong bytesOut = new AtomicLong();
+    private final AtomicLong requests = new AtomicLong();
+    private final AtomicInteger laggingMembers = new AtomicInteger();
+    private volatile @Nullable ReplicaLog log;
+
+    public void produced(int bytes) {
+        add(bytesIn, bytes);
+        add(requests, 1);
+    }
+
+    public void fetched(int bytes) {
+        add(bytesOut, bytes);
+        add(requests, 1);
+    }
+
+    public void setLog(ReplicaLog opened) {
+        log = opened;
+    }
+
+    public void setLaggingMembers(int count) {
+        laggingMembers.lazySet(count);
+    }
+
+    private static void add(AtomicLong counter, long delta) {
+        counter.lazySet(counter.getPlain() + delta);
+    }
+
+    /** Returns the bytes of accepted produce requests, including duplicates. */
+    public long bytesIn() {
+        return bytesIn.get();
+    }
+
+    /** Returns the bytes fetched by consumers. Replication traffic is not counted. */
+    public long bytesOut() {
+        return bytesOut.get();
+    }
+
+    public long requests() {
+        return requests.get();
+    }
+
+    /** Returns the size of the log. */
+    public long sizeBytes() {
+        ReplicaLog opened = log;
+        return opened == null ? 0 : opened.sizeBytes();
+    }
+
+    /** Returns the number of other members not known to have everything that was committed a second ago. */
+    public int laggingMembers() {
+        return laggingMembers.get();
+    }
+}

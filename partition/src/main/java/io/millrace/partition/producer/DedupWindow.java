@@ -1,0 +1,303 @@
+package io.millrace.partition.producer;
+
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+
+/**
+ * The content hashes of a partition's latest records, which let a leader detect duplicates.
+ *
+ * <p>Like the {@link ProducerTable}, it is a deterministic function of the log and is updated on append, not on commit.
+ * Truncated entries are rolled back. Old records are evicted when the entries that expire them are committed. Time
+ * comes from the digests in the log; only a leader's lookup uses the time of its proposal.
+ *
+ * <p>The hashes are kept in a ring buffer indexed by offset. It holds every record from the first hashed one on,
+ * without gaps. Hash buckets chain through the ring from the newest record to the oldest:
+ *
+ * <pre>
+ * buckets   ┌──────────────────────┐         the slot of an offset is its low bits
+ *           │                      ▼
+ * ring   [ a ] [ b ] [ c ] [ a ] [ d ]       32 bytes per record, at most doubled by spare capacity
+ *          ▲_________________│ older
+ * </pre>
+ */
+final class DedupWindow {
+    /** A placeholder that is in no chain and so never matches. */
+    private static final ContentHash UNKNOWN = new ContentHash(-1, -1);
+
+    private static final int CAPACITY_MIN = 16;
+    /** The null link. Links are slot numbers plus one. */
+    private static final int NONE = 0;
+
+    static final int RECORD_BYTES = 3 * 8;
+
+    /** The next offset and the time after the entry at {@code index}. */
+    private record Mark(long index, long end, long millis) {}
+
+    private final DedupBounds bounds;
+    private long[] high;
+    private long[] low;
+    private long[] millis;
+    /** The link to the next older record in the same bucket. */
+    private int[] older;
+    /** The link to the newest record in each bucket. */
+    private int[] buckets;
+
+    private long first;
+    private long end;
+    private long committedEnd;
+    /** One mark per uncommitted entry. */
+    private final ArrayDeque<Mark> uncommitted = new ArrayDeque<>();
+    /** The offsets of records that the leader has proposed but that are not in the log yet. */
+    private final Map<ContentHash, Long> proposed = new HashMap<>();
+
+    DedupWindow(DedupBounds bounds) {
+        this.bounds = bounds;
+        this.high = new long[CAPACITY_MIN];
+        this.low = new long[CAPACITY_MIN];
+        this.millis = new long[CAPACITY_MIN];
+        this.older = new int[CAPACITY_MIN];
+        this.buckets = new int[CAPACITY_MIN];
+    }
+
+    /**
+     * Returns the offset of an identical record within the window.
+     *
+     * @param nextOffset the offset that the new record would get
+     * @param nowMillis the time of the proposal
+     */
+    OptionalLong find(ContentHash hash, long nextOffset, long nowMillis) {
+        OptionalLong found = latest(hash);
+        if (found.isEmpty() || nextOffset - found.getAsLong() > bounds.records()) {
+            return OptionalLong.empty();
+        }
+        boolean isProposed = found.getAsLong() >= end;
+        // A record stamped far in the future is also outside the window, because the clock was wrong then.
+        return isProposed || Math.abs(nowMillis - millis[slot(found.getAsLong())]) <= bounds.millis()
+                ? found
+                : OptionalLong.empty();
+    }
+
+    /** Returns the offset of the newest known record with this hash, ignoring the window limits. */
+    OptionalLong latest(ContentHash hash) {
+        Long proposedAt = proposed.get(hash);
+        if (proposedAt != null) {
+            return OptionalLong.of(proposedAt);
+        }
+        for (int slot = buckets[bucket(hash)]; slot != NONE; slot = older[slot - 1]) {
+            if (high[slot - 1] == hash.high() && low[slot - 1] == hash.low()) {
+                return OptionalLong.of(offsetAt(slot - 1));
+            }
+        }
+        return OptionalLong.empty();
+    }
+
+    /** Records a proposed record and the offset it gets if it reaches the log. */
+    void propose(ContentHash hash, long offset) {
+        proposed.put(hash, offset);
+    }
+
+    void abandonProposed() {
+        proposed.clear();
+    }
+
+    /** Applies an uncommitted entry. An entry without hashes only advances the time. */
+    void onAppended(long index, long atMillis, long baseOffset, List<ContentHash> hashes) {
+        if (!hashes.isEmpty() && first == end) {
+            first = baseOffset;
+            end = baseOffset;
+            committedEnd = baseOffset;
+        }
+        if (!hashes.isEmpty()) {
+            requireEnd(baseOffset);
+        }
+        for (ContentHash hash : hashes) {
+            proposed.remove(hash, end);
+            add(hash, atMillis);
+        }
+        uncommitted.add(new Mark(index, end, atMillis));
+    }
+
+    /** Applies an entry whose records have no hashes. They count toward the window size but never match. */
+    void onAppendedUnhashed(long index, long baseOffset, int count) {
+        long atMillis = 0;
+        if (first == end) {
+            first = baseOffset + count;
+            end = first;
+        } else {
+            requireEnd(baseOffset);
+            atMillis = millis[slot(end - 1)]; // their time is unknown too, so reuse the previous one
+            for (int i = 0; i < count; i++) {
+                add(UNKNOWN, atMillis);
+            }
+        }
+        uncommitted.add(new Mark(index, end, atMillis));
+    }
+
+    private void requireEnd(long baseOffset) {
+        if (baseOffset != end) {
+            throw new IllegalStateException(
+                    "broken invariant: records start at offset " + baseOffset + ", expected " + end);
+        }
+    }
+
+    void onTruncated(long fromIndex) {
+        while (!uncommitted.isEmpty() && uncommitted.getLast().index() >= fromIndex) {
+            uncommitted.removeLast();
+        }
+        long until =
+                uncommitted.isEmpty() ? committedEnd : uncommitted.getLast().end();
+        while (end > Math.max(first, until)) {
+            removeLatest();
+        }
+    }
+
+    void onCommitted(long index) {
+        while (!uncommitted.isEmpty() && uncommitted.getFirst().index() <= index) {
+            Mark mark = uncommitted.removeFirst();
+            committedEnd = mark.end();
+            while (first < committedEnd && (isUnknown(slot(first)) || isTooOld(mark))) {
+                removeEarliest();
+            }
+        }
+    }
+
+    private boolean isTooOld(Mark now) {
+        return now.end() - first > bounds.records() || now.millis() - millis[slot(first)] > bounds.millis();
+    }
+
+    int size() {
+        return (int) (end - first);
+    }
+
+    /** Returns a copy as of the last committed entry. */
+    DedupWindow committedCopy() {
+        DedupWindow copy = new DedupWindow(bounds);
+        copy.high = high.clone();
+        copy.low = low.clone();
+        copy.millis = millis.clone();
+        copy.older = older.clone();
+        copy.buckets = buckets.clone();
+        copy.first = first;
+        copy.end = end;
+        copy.committedEnd = committedEnd;
+        copy.onTruncated(Long.MIN_VALUE);
+        return copy;
+    }
+
+    int sizeInBytes() {
+        return DedupBounds.BYTES + 8 + 4 + RECORD_BYTES * size();
+    }
+
+    void writeTo(ByteWriter to) {
+        bounds.writeTo(to);
+        to.put(size() == 0 ? 0 : first, 8); // normalized, because an empty window's start depends on past truncations
+        to.put(size(), 4);
+        for (long offset = first; offset < end; offset++) {
+            to.put(high[slot(offset)], 8);
+            to.put(low[slot(offset)], 8);
+            to.put(millis[slot(offset)], 8);
+        }
+    }
+
+    /** Reads the window data that follows the bounds. */
+    static DedupWindow readFrom(ByteReader from, DedupBounds bounds) {
+        DedupWindow window = new DedupWindow(bounds);
+        window.first = from.get(8);
+        window.end = window.first;
+        for (long remaining = from.count(RECORD_BYTES); remaining > 0; remaining--) {
+            window.add(new ContentHash(from.get(8), from.get(8)), from.get(8));
+        }
+        window.committedEnd = window.end;
+        return window;
+    }
+
+    // Ring buffer
+
+    private void add(ContentHash hash, long atMillis) {
+        if (size() == high.length) {
+            grow();
+        }
+        int slot = slot(end++);
+        high[slot] = hash.high();
+        low[slot] = hash.low();
+        millis[slot] = atMillis;
+        chain(slot);
+    }
+
+    private boolean isUnknown(int slot) {
+        return high[slot] == UNKNOWN.high() && low[slot] == UNKNOWN.low();
+    }
+
+    private void chain(int slot) {
+        if (isUnknown(slot)) {
+            return;
+        }
+        int bucket = bucket(new ContentHash(high[slot], low[slot]));
+        older[slot] = buckets[bucket];
+        buckets[bucket] = slot + 1;
+    }
+
+    /** Removes the newest record, which is always the head of its chain. */
+    private void removeLatest() {
+        int slot = slot(--end);
+        if (isUnknown(slot)) {
+            return;
+        }
+        buckets[bucket(new ContentHash(high[slot], low[slot]))] = older[slot];
+    }
+
+    /** Removes the oldest record, which is always the tail of its chain. */
+    private void removeEarliest() {
+        int slot = slot(first++);
+        if (isUnknown(slot)) {
+            return;
+        }
+        int bucket = bucket(new ContentHash(high[slot], low[slot]));
+        if (buckets[bucket] == slot + 1) {
+            buckets[bucket] = NONE;
+            return;
+        }
+        int before = buckets[bucket] - 1;
+        while (older[before] != slot + 1) {
+            before = older[before] - 1;
+        }
+        older[before] = NONE;
+    }
+
+    private void grow() {
+        int capacity = Math.multiplyExact(2, high.length);
+        DedupWindow larger = new DedupWindow(bounds);
+        larger.high = new long[capacity];
+        larger.low = new long[capacity];
+        larger.millis = new long[capacity];
+        larger.older = new int[capacity];
+        larger.buckets = new int[capacity];
+        larger.first = first;
+        larger.end = first;
+        for (long offset = first; offset < end; offset++) {
+            int slot = slot(offset);
+            larger.add(new ContentHash(high[slot], low[slot]), millis[slot]);
+        }
+        high = larger.high;
+        low = larger.low;
+        millis = larger.millis;
+        older = larger.older;
+        buckets = larger.buckets;
+    }
+
+    private int slot(long offset) {
+        return (int) (offset & (high.length - 1));
+    }
+
+    /** Returns the offset stored in an occupied slot. */
+    private long offsetAt(int slot) {
+        return first + (slot - first & (high.length - 1));
+    }
+
+    private int bucket(ContentHash hash) {
+        return (int) (hash.low() & (buckets.length - 1));
+    }
+}

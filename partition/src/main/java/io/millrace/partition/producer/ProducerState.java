@@ -1,0 +1,360 @@
+package io.millrace.partition.producer;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The deduplication state of a partition: each producer's latest batches and, with content deduplication, the hashes of
+ * recent records. It is a deterministic function of the log. See {@link ProducerTable} and {@link DedupWindow}.
+ *
+ * <p>Content deduplication can be switched on or off at any time, and replicas may briefly disagree about it. The log
+ * itself therefore shows which records were deduplicated. Records with a digest are applied from that digest, but only
+ * once they are in the log too, because the leader may fail between the two entries. Other records are applied from
+ * their batch headers.
+ */
+public final class ProducerState {
+    /** The update that one log entry makes. */
+    public sealed interface LogUpdate {
+        long index();
+
+        /**
+         * A data entry.
+         *
+         * @param term the term of the leader that created the entry
+         * @param batches the batches of idempotent producers
+         */
+        record Records(long index, long term, long baseOffset, int count, List<Digest.SequencedBatch> batches)
+                implements LogUpdate {
+            public Records {
+                batches = List.copyOf(batches);
+            }
+        }
+
+        record TimeUpdate(long index, LogTime time) implements LogUpdate {}
+
+        record DigestUpdate(long index, long term, Digest digest) implements LogUpdate {
+            /**
+             * Returns whether this digest describes the records. A deduplicating leader writes a digest directly before
+             * every data entry.
+             */
+            private boolean describes(Records records) {
+                return term == records.term
+                        && digest.baseOffset() == records.baseOffset
+                        && digest.hashes().size() == records.count;
+            }
+        }
+    }
+
+    /** @param recordsIndex the index of the digest's data entry, or {@link #NOT_YET} */
+    private record PendingDigest(LogUpdate.DigestUpdate digestUpdate, long recordsIndex) {
+        private static final long NOT_YET = 0;
+
+        boolean awaitsRecords() {
+            return recordsIndex == NOT_YET;
+        }
+    }
+
+    /** Higher than every version of a bare producer table, so the first byte distinguishes the two formats. */
+    private static final int VERSION = 16;
+
+    private final ProducerTable producers;
+    /** Null unless content deduplication is on. */
+    private final @Nullable DedupWindow window;
+    /** Digests whose records are not in the log yet or may still be truncated. */
+    private final ArrayDeque<PendingDigest> digests = new ArrayDeque<>();
+
+    /** Whether committed digests were skipped because deduplication was off here, so that their hashes are missing. */
+    private boolean missingHashes;
+
+    private long committed;
+
+    /** @param bounds the content deduplication limits, or empty if it is off */
+    public ProducerState(Optional<DedupBounds> bounds) {
+        this(new ProducerTable(), bounds.map(DedupWindow::new).orElse(null));
+    }
+
+    private ProducerState(ProducerTable producers, @Nullable DedupWindow window) {
+        this.producers = producers;
+        this.window = window;
+    }
+
+    // Leader decisions
+
+    /**
+     * Decides on a request that follows everything appended and proposed so far. Records to be appended are tracked as
+     * proposed.
+     *
+     * @param batch the batch header, if the producer is idempotent
+     * @param recordCount the number of records in the request
+     * @param hashes the hashes of the records, in order; empty without content deduplication
+     * @param nextOffset the offset for the first record that is written
+     */
+    public WriteVerdict propose(
+            Optional<ProducerBatch> batch, int recordCount, List<ContentHash> hashes, long nextOffset, long nowMillis) {
+        SequenceVerdict sequence = batch.map(producers::checkSequence).orElse(SequenceVerdict.Accepted.ACCEPTED);
+        if (sequence instanceof SequenceVerdict.Duplicate original) {
+            return resolveRetry(original, recordCount, hashes);
+        } else if (sequence != SequenceVerdict.Accepted.ACCEPTED) {
+            return new WriteVerdict.Rejected(sequence);
+        }
+        List<DuplicateRecord> duplicates =
+                window == null ? List.of() : proposeNew(window, hashes, nextOffset, nowMillis);
+        batch.ifPresent(sequenced -> producers.propose(sequenced, nextOffset, duplicates.size()));
+        return batch.isEmpty() && duplicates.size() == recordCount
+                ? new WriteVerdict.AlreadyWritten(-1, false, duplicates)
+                : new WriteVerdict.Append(duplicates.size() == recordCount ? -1 : nextOffset, duplicates);
+    }
+
+    private static List<DuplicateRecord> proposeNew(
+            DedupWindow window, List<ContentHash> hashes, long nextOffset, long nowMillis) {
+        List<DuplicateRecord> duplicates = new ArrayList<>();
+        long offset = nextOffset;
+        for (int recordIndex = 0; recordIndex < hashes.size(); recordIndex++) {
+            OptionalLong found = window.find(hashes.get(recordIndex), offset, nowMillis);
+            if (found.isPresent()) {
+                duplicates.add(new DuplicateRecord(recordIndex, found.getAsLong()));
+            } else {
+                window.propose(hashes.get(recordIndex), offset++);
+            }
+        }
+        return duplicates;
+    }
+
+    /**
+     * Reconstructs the original result for a retried batch. Its written records have consecutive offsets, and its
+     * duplicates refer to lower ones. If one of the records has been written again since, the retry is too old.
+     */
+    private WriteVerdict resolveRetry(SequenceVerdict.Duplicate original, int recordCount, List<ContentHash> hashes) {
+        int written = recordCount - original.duplicateCount();
+        if (original.duplicateCount() == 0) {
+            return new WriteVerdict.AlreadyWritten(original.baseOffset(), true, List.of());
+        } else if (window == null) {
+            // Deduplication has been switched off, so it is unknown which records were dropped.
+            return new WriteVerdict.Rejected(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD);
+        }
+        List<DuplicateRecord> duplicates = new ArrayList<>();
+        long nextOwnOffset = original.baseOffset();
+        for (int recordIndex = 0; recordIndex < hashes.size(); recordIndex++) {
+            long found = window.latest(hashes.get(recordIndex)).orElse(Long.MAX_VALUE);
+            if (found == nextOwnOffset && nextOwnOffset < original.baseOffset() + written) {
+                nextOwnOffset++;
+            } else if (found < nextOwnOffset) {
+                duplicates.add(new DuplicateRecord(recordIndex, found));
+            }
+        }
+        return duplicates.size() == original.duplicateCount()
+                ? new WriteVerdict.AlreadyWritten(written == 0 ? -1 : original.baseOffset(), true, duplicates)
+                : new WriteVerdict.Rejected(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD);
+    }
+
+    /** Discards proposed writes that did not reach the log and never will. */
+    public void abandonProposed() {
+        producers.abandonProposed();
+        if (window != null) {
+            window.abandonProposed();
+        }
+    }
+
+    // Log events
+
+    /** Applies an uncommitted entry. */
+    public void onAppended(LogUpdate update) {
+        if (update instanceof LogUpdate.Records records) {
+            onAppended(records);
+        } else if (update instanceof LogUpdate.DigestUpdate digestUpdate) {
+            if (digestUpdate.digest().hashes().isEmpty()) {
+                apply(digestUpdate.index(), digestUpdate.digest());
+            } else {
+                digests.add(new PendingDigest(digestUpdate, PendingDigest.NOT_YET));
+            }
+        } else if (update instanceof LogUpdate.TimeUpdate timeUpdate) {
+            producers.onLogTime(timeUpdate.index(), timeUpdate.time());
+        }
+    }
+
+    private void onAppended(LogUpdate.Records records) {
+        PendingDigest last = digests.peekLast();
+        if (last != null && last.awaitsRecords() && last.digestUpdate().describes(records)) {
+            digests.removeLast();
+            digests.add(new PendingDigest(last.digestUpdate(), records.index()));
+            apply(records.index(), last.digestUpdate().digest());
+            return;
+        }
+        applyBatches(records.index(), records.batches());
+        if (window != null) {
+            window.onAppendedUnhashed(records.index(), records.baseOffset(), records.count());
+        }
+    }
+
+    private void apply(long index, Digest digest) {
+        if (window != null) {
+            window.onAppended(index, digest.millis(), digest.baseOffset(), digest.hashes());
+        }
+        applyBatches(index, digest.batches());
+    }
+
+    private void applyBatches(long index, List<Digest.SequencedBatch> batches) {
+        for (Digest.SequencedBatch sequenced : batches) {
+            producers.onAppended(index, sequenced.batch(), sequenced.baseOffset(), sequenced.duplicateCount());
+        }
+    }
+
+    /** Rolls back the entries from {@code fromIndex} on. */
+    public void onTruncated(long fromIndex) {
+        producers.onTruncated(fromIndex);
+        if (window != null) {
+            window.onTruncated(fromIndex);
+        }
+        while (!digests.isEmpty() && digests.getLast().digestUpdate().index() >= fromIndex) {
+            digests.removeLast();
+        }
+        if (!digests.isEmpty() && digests.getLast().recordsIndex() >= fromIndex) {
+            digests.add(new PendingDigest(digests.removeLast().digestUpdate(), PendingDigest.NOT_YET));
+        }
+    }
+
+    /** Makes the entries up to this index permanent. */
+    public void onCommitted(long index) {
+        committed = Math.max(committed, index);
+        producers.onCommitted(index);
+        if (window != null) {
+            window.onCommitted(index);
+        }
+        dropObsoleteDigests();
+    }
+
+    /** Drops the digests whose records are committed, and those superseded by a later committed digest. */
+    private void dropObsoleteDigests() {
+        while (!digests.isEmpty()
+                && ((!digests.getFirst().awaitsRecords() && digests.getFirst().recordsIndex() <= committed)
+                        || (digests.size() > 1 && second().digestUpdate().index() <= committed))) {
+            digests.removeFirst();
+            missingHashes |= window == null;
+        }
+    }
+
+    private PendingDigest second() {
+        Iterator<PendingDigest> iterator = digests.iterator();
+        iterator.next();
+        return iterator.next();
+    }
+
+    // Serialization
+
+    /** Returns the latest log time, or {@link Long#MIN_VALUE} if there is none. */
+    public long timeMillis() {
+        return producers.timeMillis();
+    }
+
+    public int producerCount() {
+        return producers.producerCount();
+    }
+
+    /** Returns the serialized size of the deduplication window. */
+    public long windowBytes() {
+        return window == null ? 0 : window.sizeInBytes();
+    }
+
+    /** Returns an independent copy as of the last committed entry. */
+    public ProducerState committedCopy() {
+        ProducerState copy = new ProducerState(producers.committedCopy(), window == null ? null : window.committedCopy());
+        copy.committed = committed;
+        copy.missingHashes = missingHashes;
+        for (PendingDigest pending : digests) {
+            if (pending.digestUpdate().index() <= committed) {
+                copy.digests.add(new PendingDigest(pending.digestUpdate(), PendingDigest.NOT_YET));
+            }
+        }
+        return copy;
+    }
+
+    /**
+     * Serializes the state, without proposed writes or a checksum. See {@link #fromBytes}. If content deduplication was
+     * never used, the result is just the producer table. Otherwise it is:
+     *
+     * <pre>
+     * version, 1 byte: 16 │ size, 4 │ {@link ProducerTable} │ has window, 1: 0 or 1
+     * if it has a window: {@link DedupBounds}: milliseconds, 8 │ records, 4
+     *     first offset, 8 │ records, 4 │ per record: hash, 16 │ milliseconds, 8
+     * size, 4; 0 if there is none │ term, 8 │ {@link Digest} whose records are not in the log yet
+     * </pre>
+     */
+    public byte[] toBytes() {
+        byte[] table = producers.toBytes();
+        if (window == null && digests.isEmpty() && !missingHashes) {
+            return table;
+        }
+        // There are several pending digests only while entries are uncommitted.
+        LogUpdate.DigestUpdate last = digests.isEmpty() ? null : digests.getLast().digestUpdate();
+        byte[] digest = last == null ? new byte[0] : last.digest().toBytes();
+        ByteWriter to = new ByteWriter(1
+                + 4
+                + table.length
+                + 1
+                + (window == null ? 0 : window.sizeInBytes())
+                + 4
+                + (last == null ? 0 : 8 + digest.length));
+        to.put(VERSION, 1);
+        to.put(table.length, 4);
+        to.put(table);
+        to.put(window == null ? 0 : 1, 1);
+        if (window != null) {
+            window.writeTo(to);
+        }
+        to.put(digest.length, 4);
+        if (last != null) {
+            to.put(last.term(), 8);
+            to.put(digest);
+        }
+        return to.bytes();
+    }
+
+    /**
+     * Deserializes the output of {@link #toBytes}. The result cannot be rolled back, and has only the content hashes
+     * that were serialized.
+     *
+     * @throws IllegalArgumentException if the bytes were not produced by {@code toBytes}
+     */
+    public static ProducerState fromBytes(byte[] bytes, Optional<DedupBounds> bounds) {
+        if (bytes.length == 0 || bytes[0] != VERSION) {
+            return new ProducerState(
+                    ProducerTable.fromBytes(bytes), bounds.map(DedupWindow::new).orElse(null));
+        }
+        ByteReader from = new ByteReader("valid producer state", bytes);
+        from.requireVersion(VERSION);
+        ProducerTable table = ProducerTable.fromBytes(from.bytes((int) from.get(4)));
+        boolean hasWindow = from.get(1) != 0;
+        DedupWindow storedWindow = null;
+        if (hasWindow) {
+            DedupBounds storedBounds = DedupBounds.readFrom(from);
+            storedWindow = DedupWindow.readFrom(from, bounds.orElse(storedBounds));
+        }
+        DedupWindow window = bounds.isEmpty() ? null : storedWindow == null ? new DedupWindow(bounds.get()) : storedWindow;
+        ProducerState state = new ProducerState(table, window);
+        state.missingHashes = storedWindow == null || (window == null && storedWindow.size() > 0);
+        int digestBytes = (int) from.get(4);
+        if (digestBytes > 0) {
+            long term = from.get(8);
+            state.digests.add(
+                    new PendingDigest(new LogUpdate.DigestUpdate(0, term, Digest.fromBytes(from.bytes(digestBytes))), PendingDigest.NOT_YET));
+        }
+        from.requireEnd();
+        return state;
+    }
+
+    /**
+     * Like {@link #fromBytes}, but returns empty if the bytes lack content hashes that replaying the log would provide.
+     * A window that has been enlarged starts with the contents of the smaller one.
+     *
+     * @throws IllegalArgumentException as for {@link #fromBytes}
+     */
+    public static Optional<ProducerState> fromBytesIfComplete(byte[] bytes, Optional<DedupBounds> bounds) {
+        ProducerState state = fromBytes(bytes, bounds);
+        return bounds.isPresent() && state.missingHashes ? Optional.empty() : Optional.of(state);
+    }
+}

@@ -1,0 +1,261 @@
+package io.millrace.partition.producer;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The idempotent producers of a partition and their latest batches, which let a leader distinguish a new batch from a
+ * retry (see KIP-98).
+ *
+ * <p>The table is updated on append, not on commit, because the leader decides while earlier batches are still in
+ * flight. Truncated entries are rolled back. Each state is therefore a function of a log prefix, and all replicas
+ * agree. Only the leader's own proposals are ahead of the log:
+ *
+ * <pre>
+ * committed          appended           proposed
+ * ─────────────────┼──────────────────┼────────────────▶
+ * permanent          rolled back on     discarded when leadership ends
+ *                    truncation         or the log catches up
+ * </pre>
+ *
+ * <p>The number of producers is limited. When the limit is exceeded, the producer that wrote least recently is evicted,
+ * and its next batch comes from an unknown producer. Idle producers also expire, based on the {@link LogTime} entries
+ * in the log.
+ */
+public final class ProducerTable {
+    /** Must be the same on all replicas. A producer takes less than 1 KiB. */
+    public static final int PRODUCERS_MAX = 10_000;
+
+    /** @param ordinal the position of the producer's latest batch among all batches */
+    private record TrackedProducer(long ordinal, ProducerStateEntry state) {}
+
+    /** The state of a producer before the entry at {@code index} changed it; null if it was unknown. */
+    private record Undo(long index, long producerId, @Nullable TrackedProducer before) {}
+
+    /** Records that all batches before this ordinal were in the log at this time. */
+    record Mark(long millis, long ordinal) {}
+
+    /** The marks before the entry at {@code index}. */
+    private record MarksUndo(long index, List<Mark> before) {}
+
+    private final int producersMax;
+    private final Map<Long, TrackedProducer> producers = new HashMap<>();
+    /** Producer ids keyed by the ordinal of their latest batch. */
+    private final TreeMap<Long, Long> byOrdinal = new TreeMap<>();
+
+    private long nextOrdinal;
+    /** In ascending order. Only the marks needed to expire producers are kept. */
+    private List<Mark> marks = List.of();
+
+    private final ArrayDeque<MarksUndo> marksUndos = new ArrayDeque<>();
+    /** The undo records of uncommitted entries, oldest first. */
+    private final ArrayDeque<Undo> undos = new ArrayDeque<>();
+    /** The future state of producers with batches that are proposed but not yet appended. */
+    private final Map<Long, ProducerStateEntry> proposed = new HashMap<>();
+
+    public ProducerTable() {
+        this(PRODUCERS_MAX);
+    }
+
+    public ProducerTable(int producersMax) {
+        if (producersMax < 1) {
+            throw new IllegalArgumentException("producersMax must be at least 1: " + producersMax);
+        }
+        this.producersMax = producersMax;
+    }
+
+    /** Checks a batch that follows everything appended and proposed so far. */
+    SequenceVerdict checkSequence(ProducerBatch batch) {
+        ProducerStateEntry tracked = latestOf(batch.producerId());
+        return tracked == null ? ProducerStateEntry.checkUnknownProducer(batch) : tracked.checkSequence(batch);
+    }
+
+    /**
+     * Records an accepted batch as proposed.
+     *
+     * @param baseOffset the offset it will have
+     * @param duplicateCount the number of its records that are dropped as duplicates
+     */
+    void propose(ProducerBatch batch, long baseOffset, int duplicateCount) {
+        long id = batch.producerId();
+        proposed.put(id, ProducerStateEntry.after(latestOf(id), batch, baseOffset, duplicateCount));
+    }
+
+    /** Returns a producer's state, including proposed batches. */
+    private @Nullable ProducerStateEntry latestOf(long producerId) {
+        ProducerStateEntry proposedState = proposed.get(producerId);
+        TrackedProducer tracked = producers.get(producerId);
+        return proposedState != null || tracked == null ? proposedState : tracked.state();
+    }
+
+    /** Discards proposed batches that did not reach the log and never will. */
+    public void abandonProposed() {
+        proposed.clear();
+    }
+
+    /**
+     * Applies a batch from an uncommitted entry.
+     *
+     * @param baseOffset at least the base offset of every earlier batch
+     * @param duplicateCount the number of its records that were dropped as duplicates
+     */
+    void onAppended(long index, ProducerBatch batch, long baseOffset, int duplicateCount) {
+        long lastIndex = undos.isEmpty() ? 0 : undos.getLast().index();
+        if (index < lastIndex || baseOffset < latestOffset()) {
+            throw outOfOrder(index, baseOffset);
+        }
+        long id = batch.producerId();
+        TrackedProducer before = producers.get(id);
+        ProducerStateEntry after =
+                ProducerStateEntry.after(before == null ? null : before.state(), batch, baseOffset, duplicateCount);
+        undos.add(new Undo(index, id, before));
+        set(id, new TrackedProducer(nextOrdinal++, after));
+        if (producers.size() > producersMax) {
+            evictOldest(index);
+        }
+        ProducerStateEntry proposedState = proposed.get(id);
+        if (proposedState != null && proposedState.epoch() == after.epoch() && proposedState.newest().equals(after.newest())) {
+            proposed.remove(id);
+        }
+    }
+
+    private void evictOldest(long index) {
+        long evicted = byOrdinal.firstEntry().getValue();
+        undos.add(new Undo(index, evicted, producers.get(evicted)));
+        set(evicted, null);
+    }
+
+    /**
+     * Applies an uncommitted log time entry. If a leader's clock is behind its predecessor's, the time does not go
+     * backward.
+     */
+    void onLogTime(long index, LogTime time) {
+        marksUndos.add(new MarksUndo(index, marks));
+        List<Mark> after = new ArrayList<>(marks);
+        after.add(new Mark(Math.max(time.millis(), timeMillis()), nextOrdinal));
+        while (after.size() > 1 && after.get(1).millis() <= time.expireBefore()) {
+            after.remove(0);
+        }
+        marks = List.copyOf(after);
+        Mark first = marks.get(0);
+        while (first.millis() <= time.expireBefore() && !byOrdinal.isEmpty() && byOrdinal.firstKey() < first.ordinal()) {
+            evictOldest(index);
+        }
+    }
+
+    /** Returns the latest log time, or {@link Long#MIN_VALUE} if there is none. */
+    long timeMillis() {
+        return marks.isEmpty() ? Long.MIN_VALUE : marks.get(marks.size() - 1).millis();
+    }
+
+    private IllegalStateException outOfOrder(long index, long baseOffset) {
+        long lastIndex = undos.isEmpty() ? 0 : undos.getLast().index();
+        return new IllegalStateException("broken invariant: a batch at index " + index + ", offset " + baseOffset
+                + " after index " + lastIndex + ", offset " + latestOffset());
+    }
+
+    /** Rolls back the entries from {@code fromIndex} on. */
+    public void onTruncated(long fromIndex) {
+        while (!undos.isEmpty() && undos.getLast().index() >= fromIndex) {
+            Undo undo = undos.removeLast();
+            set(undo.producerId(), undo.before());
+        }
+        while (!marksUndos.isEmpty() && marksUndos.getLast().index() >= fromIndex) {
+            marks = marksUndos.removeLast().before();
+        }
+    }
+
+    /** Drops the undo records up to this index. */
+    public void onCommitted(long index) {
+        while (!undos.isEmpty() && undos.getFirst().index() <= index) {
+            undos.removeFirst();
+        }
+        while (!marksUndos.isEmpty() && marksUndos.getFirst().index() <= index) {
+            marksUndos.removeFirst();
+        }
+    }
+
+    public int producerCount() {
+        return producers.size();
+    }
+
+    /** Returns an independent copy as of the last committed entry. */
+    public ProducerTable committedCopy() {
+        ProducerTable copy = new ProducerTable(producersMax);
+        copy.producers.putAll(producers);
+        copy.byOrdinal.putAll(byOrdinal);
+        copy.nextOrdinal = nextOrdinal;
+        copy.marks = marks;
+        copy.undos.addAll(undos);
+        copy.marksUndos.addAll(marksUndos);
+        copy.onTruncated(Long.MIN_VALUE);
+        return copy;
+    }
+
+    /** Serializes the table, without proposed batches or a checksum. See {@link #fromBytes}. */
+    public byte[] toBytes() {
+        return ProducerTableFormat.write(new ProducerTableFormat.Content(
+                byOrdinal.values().stream().map(id -> Map.entry(id, stateOf(id))).toList(),
+                marks.stream()
+                        .map(mark -> new Mark(
+                                mark.millis(), byOrdinal.headMap(mark.ordinal()).size()))
+                        .toList()));
+    }
+
+    /**
+     * Deserializes the output of {@link #toBytes}. The result has no undo records.
+     *
+     * @throws IllegalArgumentException if the bytes were not produced by {@code toBytes}
+     */
+    public static ProducerTable fromBytes(byte[] bytes) {
+        return fromBytes(bytes, PRODUCERS_MAX);
+    }
+
+    static ProducerTable fromBytes(byte[] bytes, int producersMax) {
+        ProducerTable table = new ProducerTable(producersMax);
+        ProducerTableFormat.Content content = ProducerTableFormat.read(bytes);
+        var written = content.producers();
+        int excess = Math.max(0, written.size() - producersMax);
+        table.marks = content.marks().stream()
+                .map(mark -> new Mark(mark.millis(), Math.max(0, mark.ordinal() - excess)))
+                .toList();
+        for (var producer : written.subList(excess, written.size())) {
+            long latest = producer.getValue().newest().baseOffset();
+            if (table.producers.containsKey(producer.getKey()) || latest < table.latestOffset()) {
+                throw new IllegalArgumentException("producer " + producer.getKey() + " is out of order");
+            }
+            table.set(producer.getKey(), new TrackedProducer(table.nextOrdinal++, producer.getValue()));
+        }
+        return table;
+    }
+
+    /** Returns the base offset of the latest tracked batch, or -1 if there is none. */
+    private long latestOffset() {
+        return byOrdinal.isEmpty()
+                ? -1
+                : stateOf(byOrdinal.lastEntry().getValue()).newest().baseOffset();
+    }
+
+    private ProducerStateEntry stateOf(long producerId) {
+        TrackedProducer tracked = producers.get(producerId);
+        if (tracked == null) {
+            throw new IllegalStateException("broken invariant: no producer " + producerId);
+        }
+        return tracked.state();
+    }
+
+    private void set(long producerId, @Nullable TrackedProducer tracked) {
+        TrackedProducer replaced = tracked == null ? producers.remove(producerId) : producers.put(producerId, tracked);
+        if (replaced != null) {
+            byOrdinal.remove(replaced.ordinal());
+        }
+        if (tracked != null) {
+            byOrdinal.put(tracked.ordinal(), producerId);
+        }
+    }
+}

@@ -1,0 +1,37 @@
+package io.millrace.partition.producer;
+
+/** The result of checking an idempotent producer's batch against the log. */
+public sealed interface SequenceVerdict {
+
+    /** The batch is next in sequence and should be appended. */
+    enum Accepted implements SequenceVerdict {
+        ACCEPTED
+    }
+
+    /**
+     * The batch is already in the log at this offset, but may not be committed yet.
+     *
+     * @param duplicateCount the number of its records that content deduplication dropped; see {@link ProducerState}
+     */
+    record Duplicate(long baseOffset, int duplicateCount) implements SequenceVerdict {
+        public Duplicate(long baseOffset) {
+            this(baseOffset, 0);
+        }
+    }
+
+    /** The batch is already in the log, but its offsets are no longer tracked. */
+    enum DuplicateTooOld implements SequenceVerdict {
+        DUPLICATE_TOO_OLD
+    }
+
+    /** Earlier batches are missing, or the batch boundaries differ from those in the log. */
+    record OutOfOrder(int expectedSequence) implements SequenceVerdict {}
+
+    /** The producer has since started a newer epoch. */
+    record Fenced(short currentEpoch) implements SequenceVerdict {}
+
+    /** The batch does not start a sequence, and the producer has never written here or has expired. */
+    enum UnknownProducer implements SequenceVerdict {
+        UNKNOWN_PRODUCER
+    }
+}

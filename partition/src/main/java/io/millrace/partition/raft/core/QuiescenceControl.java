@@ -1,0 +1,116 @@
+package io.millrace.partition.raft.core;
+
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.membership.Quorum;
+import io.millrace.partition.raft.leader.LeaderState;
+import java.util.Set;
+import java.util.TreeSet;
+
+/**
+ * The rules for when a leader quiesces its group and when a quiesced member wakes up. {@link Quiescence} explains why
+ * they preserve liveness.
+ *
+ * <p>A quiesced member receives no heartbeats, so it relies on the failure detector, whose reports this class keeps. An
+ * awake member judges its peers by the messages that it receives.
+ */
+final class QuiescenceControl {
+    private final RaftState state;
+    private final Quiescence quiescence;
+    private final Set<NodeId> unreachable = new TreeSet<>();
+
+    QuiescenceControl(RaftState state) {
+        this.state = state;
+        this.quiescence = state.quiescence();
+    }
+
+    /** Records a report of the failure detector, and wakes this member if the input requires it. */
+    void beforeInput(Input input) {
+        if (input instanceof Input.PeerUnreachable lost) {
+            unreachable.add(lost.node());
+        } else if (input instanceof Input.PeerReachable found) {
+            unreachable.remove(found.node());
+        }
+        if (quiescence.isQuiesced() && requiresWakeUp(input)) {
+            wakeUp(input);
+        }
+    }
+
+    /** Returns whether the group is idle and fully replicated. Unreachable members are exempt if a majority remains. */
+    boolean mayQuiesce(LeaderState leadership) {
+        long nowMillis = state.nowMillis();
+        return quiescence.isIdle(nowMillis)
+                && state.log().isCommittedAndDurable()
+                && !leadership.hasReads()
+                && leadership.areAllCaughtUpExcept(isMajorityReachable() ? unreachable : Set.of(), nowMillis)
+                && !leadership.hasPendingChange(nowMillis)
+                && !leadership.isLogCorrupt()
+                && !leadership.isTransferring();
+    }
+
+    void quiesce(LeaderState leadership) {
+        leadership.quiesce(state.out());
+        quiescence.quiesce();
+    }
+
+    boolean isUnreachable(NodeId node) {
+        return unreachable.contains(node);
+    }
+
+    Set<NodeId> reachableVoters() {
+        Set<NodeId> reachable = new TreeSet<>(state.membership().voters());
+        reachable.removeAll(unreachable);
+        return reachable;
+    }
+
+    /** See {@link RaftCore#watchedPeers}. */
+    Set<NodeId> watchedPeers() {
+        if (!quiescence.isQuiesced()) {
+            return Set.of();
+        }
+        LeaderState leadership = state.leadership();
+        if (leadership == null) {
+            return state.leader().map(Set::of).orElse(Set.of());
+        }
+        Set<NodeId> reachable = new TreeSet<>(leadership.peers().keySet());
+        reachable.removeAll(unreachable);
+        return reachable;
+    }
+
+    /** See {@link RaftCore#awaitedPeers}. */
+    Set<NodeId> awaitedPeers() {
+        LeaderState leadership = state.leadership();
+        if (!quiescence.isQuiesced() || leadership == null) {
+            return Set.of();
+        }
+        Set<NodeId> absent = new TreeSet<>(leadership.peers().keySet());
+        absent.retainAll(unreachable);
+        return absent;
+    }
+
+    private boolean requiresWakeUp(Input input) {
+        LeaderState leadership = state.leadership();
+        if (input instanceof Input.PeerUnreachable lost) {
+            return leadership == null ? state.hasLeader(lost.node()) : !isMajorityReachable();
+        } else if (input instanceof Input.PeerReachable found) {
+            return leadership != null && leadership.isBehind(found.node());
+        }
+        return Quiescence.wakes(input, leadership != null, state.membership());
+    }
+
+    private void wakeUp(Input cause) {
+        long nowMillis = state.nowMillis();
+        quiescence.onActivity(nowMillis);
+        LeaderState leadership = state.leadership();
+        if (leadership != null) {
+            leadership.unquiesce(nowMillis);
+            leadership.sendHeartbeats(nowMillis, state.log().commitIndex(), state.out());
+        } else if (!(cause instanceof Input.PeerUnreachable)) {
+            state.timer().onUnquiesced(nowMillis);
+        }
+    }
+
+    private boolean isMajorityReachable() {
+        return Quorum.isMajority(state.membership().voters(), reachableVoters());
+    }
+}

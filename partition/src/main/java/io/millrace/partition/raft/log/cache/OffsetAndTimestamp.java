@@ -1,0 +1,35 @@
+package io.millrace.partition.raft.log.cache;
+
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.record.RecordCursor;
+import java.util.Optional;
+
+/** The offset of a record and its timestamp in milliseconds. */
+public record OffsetAndTimestamp(long offset, long timestampMillis) {
+
+    /** Returns the first record in an entry with this timestamp or a later one. Decodes at most one batch. */
+    static Optional<OffsetAndTimestamp> firstIn(Entry entry, long timestampMillis) {
+        if (entry.type() != EntryType.DATA) {
+            return Optional.empty();
+        }
+        Payload payload = entry.payload();
+        for (RecordBatch batch :
+                RecordBatches.iterate(Bytes.wrap(payload.array(), payload.arrayOffset(), payload.sizeBytes()))) {
+            if (batch.maxTimestampMillis() < timestampMillis) {
+                continue;
+            }
+            RecordCursor records = batch.cursor();
+            while (records.next()) {
+                if (records.timestampMillis() >= timestampMillis) {
+                    return Optional.of(new OffsetAndTimestamp(records.offset(), records.timestampMillis()));
+                }
+            }
+        }
+        return Optional.empty();
+    }
+}

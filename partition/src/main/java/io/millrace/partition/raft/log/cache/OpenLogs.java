@@ -1,0 +1,53 @@
+package io.millrace.partition.raft.log.cache;
+
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.SegmentedLog;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Consumer;
+
+/** The open logs of a broker, ordered by replica name. Thread-safe. */
+public final class OpenLogs {
+    private final ConcurrentSkipListMap<String, OpenLog> logs = new ConcurrentSkipListMap<>();
+    private final ReadAheadCache readAheadCache = new ReadAheadCache(ReadAheadCache.SLOTS);
+    private final ValidatedSliceCache slices = new ValidatedSliceCache(ValidatedSliceCache.CAPACITY);
+
+    /** @param onCorruption receives a description of corruption found in the log; called from any thread */
+    public record OpenLog(String replica, String topic, SegmentedLog log, Consumer<String> onCorruption) {}
+
+    /** Returns the read-ahead cache shared by all logs. */
+    public ReadAheadCache readAheadCache() {
+        return readAheadCache;
+    }
+
+    /** Returns the counterpart of {@link #readAheadCache()} for zero-copy reads. */
+    public ValidatedSliceCache slices() {
+        return slices;
+    }
+
+    public void register(ReplicaId replica, SegmentedLog log, Consumer<String> onCorruption) {
+        logs.put(replica.entityId(), new OpenLog(replica.entityId(), replica.topic(), log, onCorruption));
+    }
+
+    public void unregister(ReplicaId replica) {
+        logs.remove(replica.entityId());
+    }
+
+    /** Returns the first log whose replica name sorts after the given one, if any. */
+    public Optional<OpenLog> after(String replica) {
+        return Optional.ofNullable(logs.higherEntry(replica)).map(Map.Entry::getValue);
+    }
+
+    public int count() {
+        return logs.size();
+    }
+
+    /** Returns the size of each topic's logs, excluding indexes and preallocated space. */
+    public Map<String, Long> sizeBytesByTopic() {
+        Map<String, Long> sizes = new HashMap<>();
+        logs.values().forEach(open -> sizes.merge(open.topic(), open.log().sizeBytes(), Long::sum));
+        return sizes;
+    }
+}

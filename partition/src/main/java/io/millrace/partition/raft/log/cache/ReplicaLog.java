@@ -1,0 +1,73 @@
+package io.millrace.partition.raft.log.cache;
+
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.log.FileSlice;
+import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * A thread-safe, non-blocking read view of a replica's log. Callers must request only entries that are known to have
+ * been appended. A stage fails with {@link java.io.IOException} on a disk error or corruption.
+ */
+public interface ReplicaLog {
+
+    /**
+     * Reads entries in order from {@code fromIndex} up to {@code toIndex}, limited to {@code maxBytes} but at least one
+     * entry. The stage is already complete if the entries are cached.
+     */
+    CompletionStage<List<Entry>> read(long fromIndex, long toIndex, int maxBytes);
+
+    /**
+     * Reads entries in order from the one that contains this offset up to {@code toIndex}, limited to {@code maxBytes}
+     * but at least one entry. The stage is already complete if the entries are cached.
+     */
+    CompletionStage<List<Entry>> readFromOffset(long offset, long toIndex, int maxBytes);
+
+    /**
+     * Returns the file regions that hold the entries from this offset on, for a zero-copy send, if they are large
+     * enough to be worth it.
+     *
+     * @param maxBytes a strict limit, which also applies to the first entry
+     * @return empty if the caller should read the entries instead, for example because they are cached or fail
+     *     validation
+     */
+    default CompletionStage<Optional<FileSlice>> sliceFromOffset(long offset, long toIndex, int maxBytes) {
+        return CompletableFuture.completedFuture(Optional.empty());
+    }
+
+    /**
+     * Finds the first record with this timestamp or a later one in the entries up to {@code toIndex}. The segment
+     * indexes limit the work to reading a few kilobytes and decoding one batch.
+     */
+    CompletionStage<Optional<OffsetAndTimestamp>> findTimestamp(long timestampMillis, long toIndex);
+
+    /** Returns the snapshot that precedes the first entry, or empty if the log was never truncated. */
+    CompletionStage<Optional<Snapshot>> startSnapshot();
+
+    /** Returns the offset after the last record at or before this index. */
+    CompletionStage<Long> nextOffsetAt(long index);
+
+    /**
+     * Returns whether so much data is waiting to be flushed that appends should pause. {@link RaftEvent.CaughtUp}
+     * signals when to resume. Without this, a leader with a slow or stuck disk would keep committing through its
+     * followers until it ran out of memory.
+     */
+    boolean isBehind();
+
+    /** Returns the index of the first entry, or of the next one if the log is empty. */
+    long firstIndex();
+
+    /** Returns the offset of the first record in the log. */
+    long startOffset();
+
+    /** Returns the size on disk. */
+    long sizeBytes();
+
+    /** Returns the segments in order. The last one is the active segment. */
+    List<SegmentSummary> segments();
+}

@@ -1,0 +1,14 @@
+package io.millrace.partition.raft.message;
+
+/** The reason why a leadership transfer was rejected. */
+public enum TransferRejection {
+    NOT_LEADER,
+    /** A transfer to this or another member is already in progress. */
+    TRANSFERRING,
+    /** The target cannot be elected. */
+    NOT_A_VOTER,
+    /** The target is already the leader. */
+    UNCHANGED,
+    /** The target has not responded recently. */
+    SILENT
+}

@@ -1,0 +1,63 @@
+package io.millrace.partition.raft.routing;
+
+
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Identifies one replica of a partition. It names the replica's sharded entity, directory and journal.
+ *
+ * @param topic the topic name
+ * @param topicId distinguishes the topic from earlier ones with the same name; 0 for the metadata group
+ * @param brokerId the broker that hosts the replica; it never changes
+ */
+public record ReplicaId(String topic, long topicId, int partition, int brokerId) {
+    private static final Pattern FORMAT =
+            Pattern.compile("(?<topic>.+)-(?<partition>\\d+)~(?<id>\\d+)@(?<broker>\\d+)");
+
+    /** Returns whether this replica belongs to the metadata group. */
+    public boolean isMetadata() {
+        return topicId == 0;
+    }
+
+    /** Returns the id of the same partition's replica on another broker. */
+    public ReplicaId on(int otherBrokerId) {
+        return new ReplicaId(topic, topicId, partition, otherBrokerId);
+    }
+
+    /** Returns the name of the Raft group, such as {@code orders-0~17}. It is a valid file name. */
+    public String group() {
+        return topic + "-" + partition + "~" + topicId;
+    }
+
+    public GroupKey groupKey() {
+        return new GroupKey(topicId, partition);
+    }
+
+    /** Returns the sharded entity id, such as {@code orders-0~17@2}. */
+    public String entityId() {
+        return group() + "@" + brokerId;
+    }
+
+    /**
+     * Parses an entity id.
+     *
+     * @throws IllegalArgumentException if it does not have the format of {@link #entityId}
+     */
+    public static ReplicaId parse(String entityId) {
+        Matcher matcher = FORMAT.matcher(entityId);
+        if (!matcher.matches()) {
+            throw new IllegalArgumentException("not a replica id: " + entityId);
+        }
+        return new ReplicaId(
+                matcher.group("topic"),
+                Long.parseLong(matcher.group("id")),
+                Integer.parseInt(matcher.group("partition")),
+                Integer.parseInt(matcher.group("broker")));
+    }
+
+    @Override
+    public String toString() {
+        return entityId();
+    }
+}

@@ -1,0 +1,36 @@
+package io.millrace.partition.raft.routing;
+
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.message.Message;
+
+/**
+ * A message that can be sent to a replica by its {@link ReplicaId} through cluster sharding. Any such message starts
+ * the replica on its broker. A replica that is not in its broker's metadata stops immediately.
+ */
+public interface ReplicaMessage {
+
+    /** Starts the replica if it is not running. */
+    enum Open implements ReplicaMessage {
+        INSTANCE
+    }
+
+    /**
+     * Stops a replica that has closed its files and has been replaced by a new instance. Sent only by its supervisor.
+     */
+    enum Stop implements ReplicaMessage {
+        INSTANCE
+    }
+
+    /** Stops a replica that is no longer needed and deletes its files. Local only. */
+    enum Delete implements ReplicaMessage {
+        INSTANCE
+    }
+
+    /**
+     * A Raft message from a member of the same group on another broker.
+     *
+     * @param clusterId the sender's cluster id; messages from another cluster are ignored
+     * @param sender the destination for responses, so that only the first message goes through sharding
+     */
+    record PeerMessage(String clusterId, ActorRef<PeerMessage> sender, Message message) implements ReplicaMessage {}
+}

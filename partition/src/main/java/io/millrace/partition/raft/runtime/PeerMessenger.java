@@ -1,0 +1,113 @@
+package io.millrace.partition.raft.runtime;
+
+import io.millrace.partition.raft.transport.RaftMessageCodec;
+import io.millrace.partition.raft.routing.ReplicaId;
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends Raft messages to the other members of a group. It prefers the peer connection to the incarnation that last sent
+ * a message, then that member's ActorRef. Before first contact and after a long silence it uses cluster sharding.
+ * Messages to unreachable brokers are dropped immediately.
+ */
+final class PeerMessenger {
+    /**
+     * The last known location of a member.
+     *
+     * @param address the Akka address of the broker incarnation
+     * @param ref null if messages from this incarnation have arrived only over a peer connection
+     */
+    private record PeerLocation(String address, @Nullable ActorRef<PeerMessage> ref, long lastContactMillis) {}
+
+    private static final Logger LOG = LoggerFactory.getLogger(PeerMessenger.class);
+
+    private final ReplicaId self;
+    private final GroupKey group;
+    private final ReplicaContext context;
+    private final ActorRef<PeerMessage> selfRef;
+    private final Map<NodeId, PeerLocation> locations = new HashMap<>();
+    private boolean warnedOfForeignCluster;
+
+    PeerMessenger(ReplicaId self, ReplicaContext context, ActorRef<PeerMessage> selfRef) {
+        this.self = self;
+        this.group = self.groupKey();
+        this.context = context;
+        this.selfRef = selfRef;
+    }
+
+    /**
+     * Records the sender of a message. Returns false if it belongs to another cluster, in which case the message must
+     * be ignored.
+     */
+    boolean recordContact(PeerMessage received) {
+        NodeId from = received.message().from();
+        String ownClusterId = context.clusterId().get();
+        if (!ownClusterId.equals(received.clusterId())) {
+            if (!warnedOfForeignCluster) {
+                warnedOfForeignCluster = true;
+                LOG.error(
+                        "Ignoring messages from broker {}: it belongs to cluster {}, but this broker belongs to cluster {}",
+                        from,
+                        received.clusterId(),
+                        ownClusterId);
+            }
+            return false;
+        }
+        ActorRef<PeerMessage> sender = received.sender();
+        PeerLocation previous = locations.get(from);
+        String address = previous != null && sender.equals(previous.ref())
+                ? previous.address()
+                : sender.path().address().hostPort();
+        locations.put(from, new PeerLocation(address, sender, nowMillis()));
+        return true;
+    }
+
+    /** Records the sender of a frame. The handshake has already verified the cluster id. */
+    void recordContact(String address, NodeId from) {
+        PeerLocation previous = locations.get(from);
+        ActorRef<PeerMessage> ref = previous != null && previous.address().equals(address) ? previous.ref() : null;
+        locations.put(from, new PeerLocation(address, ref, nowMillis()));
+    }
+
+    /** Returns whether the member's last message came from this address. */
+    boolean isAt(String address, NodeId member) {
+        PeerLocation peer = locations.get(member);
+        return peer != null && peer.address().equals(address);
+    }
+
+    void send(Message message) {
+        int broker = message.to().value();
+        if (!context.peers().isReachable(broker)) {
+            locations.remove(message.to());
+            return;
+        }
+        PeerLocation peer = recentLocation(message.to());
+        if (peer != null && context.connections().send(peer.address(), group, () -> RaftMessageCodec.toBuffers(message))) {
+            return;
+        }
+        PeerMessage envelope = new PeerMessage(context.clusterId().get(), selfRef, message);
+        if (peer != null && peer.ref() != null) {
+            peer.ref().tell(envelope);
+        } else {
+            context.peers().send(self.on(broker), envelope);
+        }
+    }
+
+    /** Returns the member's location, or null if it has been silent long enough that its broker may have restarted. */
+    private @Nullable PeerLocation recentLocation(NodeId member) {
+        PeerLocation peer = locations.get(member);
+        return peer != null && nowMillis() - peer.lastContactMillis() < context.raft().silenceMillisMax() ? peer : null;
+    }
+
+    private long nowMillis() {
+        return context.monotonicMillis().getAsLong();
+    }
+}

@@ -1,0 +1,99 @@
+package io.millrace.partition.raft.runtime;
+
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.protocol.FlushPolicy;
+import java.util.Set;
+
+/** Commands to a {@link RaftActor} from its owner, the replica's state machine on the same node. */
+public sealed interface RaftCommand {
+    /** Messages that only the actor sends to itself. */
+    non-sealed interface Internal extends RaftCommand {}
+
+    /**
+     * Replicates the payload as one entry, if this member is still the leader in {@code term}. The response is
+     * {@link RaftEvent.ProposalAppended} or {@link RaftEvent.ProposalRefused}.
+     *
+     * @param proposalId chosen by the owner and echoed in the response
+     */
+    record Propose(long term, long proposalId, EntryType type, Payload payload) implements RaftCommand {
+        public Propose(long term, long proposalId, Payload payload) {
+            this(term, proposalId, EntryType.DATA, payload);
+        }
+    }
+
+    /** A message from another member that arrived through cluster sharding. */
+    record Deliver(ReplicaMessage.PeerMessage message) implements RaftCommand {}
+
+    /** Sets the desired voters and learners. See {@link io.millrace.partition.raft.message.Input.TargetMembers}. */
+    record SetMembers(Set<NodeId> voters, Set<NodeId> learners) implements RaftCommand {
+        public SetMembers {
+            voters = Set.copyOf(voters);
+            learners = Set.copyOf(learners);
+        }
+    }
+
+    /**
+     * Sets the target voters of a reassignment, which the current leader works toward. The target is not persisted.
+     *
+     * @param voters empty to keep the current members
+     */
+    record SetTarget(Set<NodeId> voters) implements RaftCommand {
+        public SetTarget {
+            voters = Set.copyOf(voters);
+        }
+    }
+
+    /**
+     * Transfers leadership and replies when the transfer has ended. Proposals are queued in the meantime; the owner
+     * bounds their number.
+     */
+    record TransferLeadership(NodeId target, ActorRef<TransferOutcome> replyTo) implements RaftCommand {}
+
+    /** Changes the log's flush policy. */
+    record SetFlushPolicy(FlushPolicy policy) implements RaftCommand {}
+
+    /**
+     * Declares that the owner no longer needs the entries up to this index. Whole segments of committed entries may be
+     * deleted. A snapshot replaces them for members that fall behind.
+     */
+    record TruncatePrefix(long index) implements RaftCommand {}
+
+    /** Reports that the owner found corruption in the log. The response is {@link RaftEvent.CorruptionDetected}. */
+    record ReportCorruption(String problem) implements RaftCommand {}
+
+    /** Gives up leadership, if held, because this replica's disk is unfit for a leader. */
+    enum YieldLeadership implements RaftCommand {
+        INSTANCE
+    }
+
+    /** Starts an election immediately. */
+    enum Campaign implements RaftCommand {
+        INSTANCE
+    }
+
+    /**
+     * Requests the index that must be applied before a linearizable read can be served. Works on any member. The
+     * response is {@link RaftEvent.ReadIndexResult}.
+     *
+     * @param readId chosen by the owner, never reused, and echoed in the response
+     */
+    record ReadIndex(long readId) implements RaftCommand {}
+
+    /** Notifies a member registered with {@link BrokerReachabilityWatcher} that a broker is unreachable. */
+    record BrokerUnreachable(int brokerId) implements RaftCommand {}
+
+    /** Notifies a registered member that a broker is reachable again. */
+    record BrokerReachable(int brokerId) implements RaftCommand {}
+
+    /** Deletes the log and stops the actor, because the group was removed permanently. */
+    enum Delete implements RaftCommand {
+        INSTANCE
+    }
+
+    record GetStatus(ActorRef<RaftStatus> replyTo) implements RaftCommand {}
+}

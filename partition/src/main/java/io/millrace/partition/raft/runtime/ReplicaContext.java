@@ -1,0 +1,72 @@
+package io.millrace.partition.raft.runtime;
+
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.hosting.Scrubber;
+import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.model.RaftSettings;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * The resources shared by all replicas of a broker.
+ *
+ * @param disk stores the logs
+ * @param openLogs the open logs, for the {@link Scrubber}
+ * @param ledPartitions the partitions that this broker leads, with their load
+ * @param caches memory for recent entries
+ * @param electionLimiter limits concurrent elections
+ * @param throttle limits what leaders send to catching-up members
+ * @param metrics receives the measurements of all replicas
+ * @param connections carry Raft messages; {@code peers} is the fallback when there is no connection
+ * @param reachabilityWatcher wakes the replicas of quiesced groups
+ * @param clusterId this broker's cluster id; an empty string until it is known
+ * @param monotonicMillis a monotonic clock that keeps running while the process is paused
+ * @param wallClockMillis epoch milliseconds; used only for timestamps that leaders write to the log
+ */
+public record ReplicaContext(
+        Disk disk,
+        OpenLogs openLogs,
+        LedPartitions ledPartitions,
+        RaftSettings raft,
+        LogSettings log,
+        CacheBudget caches,
+        PeerRouter peers,
+        PeerTransport connections,
+        BrokerReachabilityWatcher reachabilityWatcher,
+        ElectionLimiter electionLimiter,
+        ReassignmentThrottle throttle,
+        ReplicaMetrics metrics,
+        Supplier<String> clusterId,
+        LongSupplier monotonicMillis,
+        LongSupplier wallClockMillis) {
+    /** The configuration path of the dispatcher for blocking log I/O. */
+    public static final String LOG_DISPATCHER = "millrace.log-dispatcher";
+
+    /** The configuration path of the dispatcher that builds snapshots for prefix truncation, which can take minutes. */
+    static final String SNAPSHOT_DISPATCHER = "millrace.snapshot-dispatcher";
+
+    public ReplicaContext withLog(LogSettings settings) {
+        return new ReplicaContext(
+                disk,
+                openLogs,
+                ledPartitions,
+                raft,
+                settings,
+                caches,
+                peers,
+                connections,
+                reachabilityWatcher,
+                electionLimiter,
+                throttle,
+                metrics,
+                clusterId,
+                monotonicMillis,
+                wallClockMillis);
+    }
+}

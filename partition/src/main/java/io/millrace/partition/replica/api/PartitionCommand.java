@@ -1,0 +1,150 @@
+package io.millrace.partition.replica.api;
+
+import io.millrace.partition.replica.produce.ContentHashes;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.model.Payload;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+
+/**
+ * A request to a partition replica from the API layer of any broker. Unless noted otherwise, each request gets exactly
+ * one {@link PartitionReply} with the same {@code requestId}, provided that the replica and its broker stay alive.
+ */
+public sealed interface PartitionCommand extends ReplicaMessage {
+
+    /**
+     * Appends records atomically. Replies: {@link PartitionReply.Produced}, {@link PartitionReply.SequenceRejected},
+     * {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded}, {@link PartitionReply.DiskFull},
+     * {@link PartitionReply.NotEnoughReplicas}, {@link PartitionReply.OutcomeUnknown},
+     * {@link PartitionReply.ReplicaFailed}.
+     *
+     * @param batches one or more validated record batches without offsets. An idempotent producer sends exactly one,
+     *     and a retry gets the same reply as the original. The leader assigns offsets in place, so the sender must not
+     *     reuse the bytes.
+     * @param recordCount the total over all batches
+     * @param hashes the {@link ContentHashes} of the records; empty if content deduplication is off
+     */
+    record Produce(long requestId, Payload batches, int recordCount, Payload hashes, ActorRef<PartitionReply> replyTo)
+            implements PartitionCommand {
+        public Produce(long requestId, Payload batches, int recordCount, ActorRef<PartitionReply> replyTo) {
+            this(requestId, batches, recordCount, Payload.EMPTY, replyTo);
+        }
+
+        public int sizeBytes() {
+            return batches.sizeBytes() + hashes.sizeBytes();
+        }
+    }
+
+    /**
+     * Reads committed batches. Replies: {@link PartitionReply.Fetched}, {@link PartitionReply.NotLeader},
+     * {@link PartitionReply.OffsetOutOfRange}, {@link PartitionReply.Overloaded}, {@link PartitionReply.ReplicaFailed}.
+     *
+     * @param offset the first record to read; the batch that contains it may start earlier
+     * @param maxBytes the size limit; at least one batch is returned even if it is larger
+     * @param minBytes the reply is delayed until this much data is available or the wait expires
+     * @param maxWaitMillis the longest delay; 0 to reply immediately
+     * @param zeroCopyBytesMax the size limit for a zero-copy reply ({@link LogSlice#files()}). It replaces
+     *     {@code maxBytes}, which depends on available memory. 0 disables zero-copy, as required for requests from
+     *     other brokers.
+     */
+    record Fetch(
+            long requestId,
+            long offset,
+            int maxBytes,
+            int minBytes,
+            long maxWaitMillis,
+            ReadMode mode,
+            int zeroCopyBytesMax,
+            ActorRef<PartitionReply> replyTo)
+            implements PartitionCommand {
+        public Fetch(
+                long requestId,
+                long offset,
+                int maxBytes,
+                int minBytes,
+                long maxWaitMillis,
+                ReadMode mode,
+                ActorRef<PartitionReply> replyTo) {
+            this(requestId, offset, maxBytes, minBytes, maxWaitMillis, mode, 0, replyTo);
+        }
+
+        /** Returns a linearizable copy of this fetch. */
+        public Fetch linearizable() {
+            ReadMode linearizableMode = new ReadMode(mode.anyReplica(), true);
+            return new Fetch(requestId, offset, maxBytes, minBytes, maxWaitMillis, linearizableMode, zeroCopyBytesMax, replyTo);
+        }
+
+        public Fetch(
+                long requestId,
+                long offset,
+                int maxBytes,
+                int minBytes,
+                long maxWaitMillis,
+                ActorRef<PartitionReply> replyTo) {
+            this(requestId, offset, maxBytes, minBytes, maxWaitMillis, ReadMode.LEADER, replyTo);
+        }
+    }
+
+    /**
+     * Cancels a fetch. The fetch may still get a reply; this command gets none.
+     *
+     * @param replyTo the {@code replyTo} of the fetch
+     */
+    record CancelFetch(long requestId, ActorRef<PartitionReply> replyTo) implements PartitionCommand {}
+
+    /**
+     * Looks up offsets. Replies: {@link PartitionReply.Offsets}, {@link PartitionReply.NotLeader},
+     * {@link PartitionReply.Overloaded}, {@link PartitionReply.ReplicaFailed}.
+     *
+     * @param timestampMillis if present, also finds the first record with this timestamp or a later one
+     */
+    record GetOffsets(long requestId, OptionalLong timestampMillis, ReadMode mode, ActorRef<PartitionReply> replyTo)
+            implements PartitionCommand {
+        public GetOffsets(long requestId, ActorRef<PartitionReply> replyTo) {
+            this(requestId, OptionalLong.empty(), ReadMode.LEADER, replyTo);
+        }
+    }
+
+    /** Commands that only a coordinator on the replica's own broker may send. */
+    sealed interface Local extends PartitionCommand permits ProduceInTerm, DeleteRecordsBefore {}
+
+    /**
+     * Appends records only if the replica is still the leader in this term. Otherwise nothing is written and the reply
+     * is {@link PartitionReply.NotLeader}. This lets a coordinator that decides based on the log's contents exclude
+     * writes by another leader in between.
+     */
+    record ProduceInTerm(long term, Produce produce) implements Local {}
+
+    /**
+     * Declares that records before this offset are no longer needed. Whole segments are deleted, as with retention.
+     * There is no reply; if the command is lost, the next one covers it.
+     *
+     * @param term the command is ignored unless the replica is the leader in this term
+     * @param nowMillis the time in epoch milliseconds
+     */
+    record DeleteRecordsBefore(long term, long offset, long nowMillis) implements Local {}
+
+    /**
+     * An opaque request for the coordinator that runs on the partition's leader. Replies:
+     * {@link PartitionReply.Coordinated}, {@link PartitionReply.NotLeader}, {@link PartitionReply.Overloaded},
+     * {@link PartitionReply.DiskFull}, {@link PartitionReply.OutcomeUnknown}. A replica that receives it directly
+     * replies that it is not the leader.
+     *
+     * @param maxWaitMillis how long the reply may be delayed; 0 to reply immediately
+     */
+    record Coordinate(long requestId, Payload request, long maxWaitMillis, ActorRef<PartitionReply> replyTo)
+            implements PartitionCommand {}
+
+    /**
+     * Transfers leadership. Replies: {@link PartitionReply.LeadershipTransferred}, {@link PartitionReply.TransferFailed},
+     * {@link PartitionReply.NotLeader}.
+     *
+     * @param target the broker that should become leader; empty for any eligible broker
+     */
+    record TransferLeadership(long requestId, OptionalInt target, ActorRef<PartitionReply> replyTo)
+            implements PartitionCommand {}
+
+    /** Requests a {@link PartitionReply.Status} from any replica, leader or not. */
+    record GetStatus(long requestId, ActorRef<PartitionReply> replyTo) implements PartitionCommand {}
+}

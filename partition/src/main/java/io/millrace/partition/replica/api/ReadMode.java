@@ -1,0 +1,28 @@
+package io.millrace.partition.replica.api;
+
+/**
+ * Specifies which replicas may serve a read, and with what consistency.
+ *
+ * @param anyReplica whether a follower may serve the read. A follower returns what it knows to be committed, which may
+ *     lag behind the leader. It cannot tell that an offset does not exist, so it redirects such reads to the leader.
+ * @param linearizable whether the read must see every write acknowledged before it. The replica confirms this with a
+ *     quorum first.
+ */
+public record ReadMode(boolean anyReplica, boolean linearizable) {
+    /** A read from the leader, up to its commit index. */
+    public static final ReadMode LEADER = new ReadMode(false, false);
+
+    private static final int ANY_REPLICA = 1;
+    private static final int LINEARIZABLE = 2;
+
+    byte code() {
+        return (byte) ((anyReplica ? ANY_REPLICA : 0) | (linearizable ? LINEARIZABLE : 0));
+    }
+
+    static ReadMode ofCode(byte code) {
+        if ((code & ~(ANY_REPLICA | LINEARIZABLE)) != 0) {
+            throw new IllegalArgumentException("Unknown read mode code " + code);
+        }
+        return new ReadMode((code & ANY_REPLICA) != 0, (code & LINEARIZABLE) != 0);
+    }
+}

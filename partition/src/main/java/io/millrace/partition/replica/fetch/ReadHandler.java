@@ -1,0 +1,367 @@
+package io.millrace.partition.replica.fetch;
+
+import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.metrics.LoadMeter;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.raft.log.FileSlice;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
+import io.millrace.partition.replica.api.PartitionCommand.Fetch;
+import io.millrace.partition.replica.api.PartitionCommand.GetOffsets;
+import io.millrace.partition.replica.offsets.PartitionOffsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Serves a replica's fetch and offset requests from the committed part of its log, including long polls. A follower
+ * redirects requests that it cannot decide to the leader.
+ */
+public final class ReadHandler {
+
+    /** A live view of the replica. */
+    public interface Replica {
+        /** Returns why the replica has stopped, or null while it is running. */
+        @Nullable String problem();
+
+        /** Returns whether the replica is the leader and knows the current commit index. */
+        boolean isServing();
+
+        /** Returns whether the log is open. */
+        boolean isOpen();
+
+        OptionalInt leader();
+
+        /** Returns the log, which must be open. */
+        ReplicaLog log();
+
+        /** Returns the offsets. As for {@link #log()}, the log must be open. */
+        PartitionOffsets offsets();
+
+        /** Reports corruption that a read encountered. */
+        void onCorruption(String problem);
+
+        /** Sends a ReadIndex request to Raft. The result must be passed to {@link #onReadIndex}. */
+        void requestReadIndex(long readId);
+    }
+
+    /** Messages that this class sends to the replica's actor, which must pass them to {@link #on}. */
+    public sealed interface Internal extends ReplicaMessage {}
+
+    private record FetchRead(Fetch fetch, List<Entry> entries, @Nullable Throwable failure) implements Internal {}
+
+    private record FetchSliced(Fetch fetch, Optional<FileSlice> slice) implements Internal {}
+
+    private record FetchTimedOut(DelayedFetches.Key key) implements Internal {}
+
+    /**
+     * @param highWatermark the high watermark when the search started; later records were not searched, so the client
+     *     must still read them
+     */
+    private record TimestampFound(
+            GetOffsets get, long highWatermark, Optional<OffsetAndTimestamp> found, @Nullable Throwable failure)
+            implements Internal {}
+
+    private enum LinearizableReadTimer implements Internal {
+        EXPIRED
+    }
+
+    /** A linearizable read waits between one and two of these intervals for a lagging replica. */
+    private static final Duration LINEARIZABLE_READ_TIMEOUT = Duration.ofSeconds(1);
+
+    private final ActorContext<ReplicaMessage> actor;
+    private final TimerScheduler<ReplicaMessage> timers;
+    private final ReplicaId id;
+    private final PartitionSettings settings;
+    private final Replica replica;
+    private final LoadMeter load;
+    private final DelayedFetches delayedFetches;
+    private final LinearizableReads linearizableReads;
+    /** The commit index that the delayed fetches were last checked against. */
+    private long commitIndex;
+
+    public ReadHandler(
+            ActorContext<ReplicaMessage> actor,
+            TimerScheduler<ReplicaMessage> timers,
+            LongSupplier monotonicMillis,
+            ReplicaId id,
+            PartitionSettings settings,
+            Replica replica,
+            LoadMeter load) {
+        this.actor = actor;
+        this.timers = timers;
+        this.id = id;
+        this.settings = settings;
+        this.replica = replica;
+        this.load = load;
+        this.delayedFetches = new DelayedFetches(timers, monotonicMillis, settings.waitingFetchesMax(), FetchTimedOut::new);
+        this.linearizableReads = new LinearizableReads(settings.waitingFetchesMax());
+    }
+
+    public void on(Internal event) {
+        if (event instanceof FetchRead read) {
+            onFetchRead(read);
+        } else if (event instanceof FetchSliced sliced) {
+            onFetchSliced(sliced);
+        } else if (event instanceof FetchTimedOut timedOut) {
+            delayedFetches.expire(timedOut.key()).ifPresent(this::serve);
+        } else if (event instanceof TimestampFound found) {
+            onTimestampFound(found);
+        } else if (event == LinearizableReadTimer.EXPIRED) {
+            linearizableReads.expire(this::reject);
+            scheduleLinearizableReadTimer();
+        }
+    }
+
+    /** Completes the waiting reads that the new commit index satisfies. */
+    public void onCommitted() {
+        long before = commitIndex;
+        commitIndex = replica.offsets().commitIndex();
+        // Do this first. Fetches that are delayed by the next step have already seen the new records.
+        delayedFetches.drainSatisfied(delayedFetches.anyNeedsMinBytes() ? bytesAfter(before) : Long.MAX_VALUE, this::serve);
+        linearizableReads.onCommitted(commitIndex, this::serve);
+    }
+
+    /**
+     * Returns the bytes of records committed after this index, or {@link Long#MAX_VALUE} if they are not all cached.
+     */
+    private long bytesAfter(long index) {
+        if (index >= commitIndex) {
+            return 0;
+        }
+        if (index + 1 < replica.log().firstIndex()) {
+            return Long.MAX_VALUE;
+        }
+        var read = replica.log()
+                .read(index + 1, commitIndex, settings.fetchBytesMax())
+                .toCompletableFuture();
+        List<Entry> entries = read.isDone() && !read.isCompletedExceptionally() ? read.join() : List.of();
+        return entries.size() < commitIndex - index
+                ? Long.MAX_VALUE
+                : entries.stream()
+                        .filter(entry -> entry.type() == EntryType.DATA)
+                        .mapToLong(entry -> entry.payload().sizeBytes())
+                        .sum();
+    }
+
+    public void onReadIndex(long readId, ReadOutcome outcome) {
+        linearizableReads.onReadIndex(readId, outcome, replica.offsets().commitIndex(), this::serve, this::reject);
+        scheduleLinearizableReadTimer();
+    }
+
+    private void scheduleLinearizableReadTimer() {
+        if (linearizableReads.hasReadsAwaitingCommit() && !timers.isTimerActive(LinearizableReadTimer.EXPIRED)) {
+            timers.startSingleTimer(LinearizableReadTimer.EXPIRED, LINEARIZABLE_READ_TIMEOUT);
+        }
+    }
+
+    /** Fails all waiting reads with the replica's error or a redirect to the leader. */
+    public void rejectAll() {
+        delayedFetches.drainAll(this::reject);
+        linearizableReads.drain(this::reject);
+    }
+
+    public void cancel(CancelFetch command) {
+        delayedFetches.cancel(command.requestId(), command.replyTo());
+    }
+
+    public void read(Fetch fetch) {
+        read(fetch, fetch.mode());
+    }
+
+    public void read(GetOffsets get) {
+        read(get, get.mode());
+    }
+
+    private void read(PartitionCommand read, ReadMode mode) {
+        boolean canServe = replica.problem() == null && (mode.anyReplica() ? replica.isOpen() : replica.isServing());
+        if (!canServe) {
+            reject(read);
+        } else if (!mode.linearizable()) {
+            serve(read);
+        } else if (linearizableReads.isFull()) {
+            reject(read, ReadOutcome.Reason.OVERLOADED);
+        } else {
+            replica.requestReadIndex(linearizableReads.add(read));
+        }
+    }
+
+    private void reject(PartitionCommand read, ReadOutcome.Reason reason) {
+        if (reason == ReadOutcome.Reason.OVERLOADED && read instanceof Fetch fetch) {
+            respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.waitingFetchesMax()));
+        } else if (reason == ReadOutcome.Reason.OVERLOADED && read instanceof GetOffsets get) {
+            respond(get, new PartitionReply.Overloaded(get.requestId(), settings.waitingFetchesMax()));
+        } else {
+            reject(read);
+        }
+    }
+
+    private void reject(PartitionCommand read) {
+        if (read instanceof Fetch fetch) {
+            respond(fetch, rejection(fetch.requestId()));
+        } else if (read instanceof GetOffsets get) {
+            respond(get, rejection(get.requestId()));
+        }
+    }
+
+    private PartitionReply rejection(long requestId) {
+        String problem = replica.problem();
+        return problem == null
+                ? new PartitionReply.NotLeader(requestId, replica.leader())
+                : new PartitionReply.ReplicaFailed(requestId, problem);
+    }
+
+    private static void respond(Fetch fetch, PartitionReply reply) {
+        fetch.replyTo().tell(reply);
+    }
+
+    private static void respond(GetOffsets get, PartitionReply reply) {
+        get.replyTo().tell(reply);
+    }
+
+    private void serve(PartitionCommand read) {
+        if (read instanceof Fetch fetch) {
+            serve(fetch);
+        } else if (read instanceof GetOffsets get) {
+            serve(get);
+        }
+    }
+
+    private void serve(GetOffsets get) {
+        if (!replica.isServing() && replica.offsets().commitIndex() == 0) {
+            reject(get); // the replica has just started and does not know the commit index yet
+        } else if (get.timestampMillis().isEmpty()) {
+            respond(get, offsets(get, replica.offsets().highWatermark(), Optional.empty()));
+        } else {
+            long highWatermark = replica.offsets().highWatermark();
+            actor.pipeToSelf(
+                    replica.log()
+                            .findTimestamp(
+                                    get.timestampMillis().getAsLong(),
+                                    replica.offsets().commitIndex()),
+                    (found, failure) ->
+                            new TimestampFound(get, highWatermark, found == null ? Optional.empty() : found, failure));
+        }
+    }
+
+    private void onTimestampFound(TimestampFound search) {
+        GetOffsets get = search.get();
+        if (search.failure() != null) {
+            respond(get, onReadFailure(get.requestId(), "timestamps", search.failure()));
+        } else if (search.found().isEmpty() && !replica.isServing()) {
+            reject(get); // the leader may have a matching record
+        } else {
+            respond(get, offsets(get, search.highWatermark(), search.found()));
+        }
+    }
+
+    private PartitionReply offsets(GetOffsets get, long highWatermark, Optional<OffsetAndTimestamp> found) {
+        return new PartitionReply.Offsets(get.requestId(), replica.log().startOffset(), highWatermark, found);
+    }
+
+    private void serve(Fetch fetch) {
+        long earliest = replica.log().startOffset();
+        long latest = replica.offsets().highWatermark();
+        if ((fetch.offset() < earliest || fetch.offset() > latest) && !replica.isServing()) {
+            reject(fetch); // the leader may have this offset
+        } else if (fetch.offset() > latest && !fetch.mode().linearizable()) {
+            read(fetch.linearizable()); // a newer leader may have this offset
+        } else if (fetch.offset() < earliest || fetch.offset() > latest) {
+            respond(fetch, new PartitionReply.OffsetOutOfRange(fetch.requestId(), earliest, latest));
+        } else if (fetch.offset() == latest) {
+            delayOrRespond(fetch, LogSlice.EMPTY);
+        } else if (fetch.zeroCopyBytesMax() > 0) {
+            int maxBytes = Math.min(fetch.zeroCopyBytesMax(), settings.fetchBytesMax());
+            var slice = replica.log()
+                    .sliceFromOffset(fetch.offset(), replica.offsets().commitIndex(), maxBytes)
+                    .toCompletableFuture();
+            if (slice.isDone() && !slice.isCompletedExceptionally()) {
+                onFetchSliced(new FetchSliced(fetch, slice.join()));
+            } else {
+                actor.pipeToSelf(
+                        slice, (found, failure) -> new FetchSliced(fetch, found == null ? Optional.empty() : found));
+            }
+        } else {
+            readEntries(fetch);
+        }
+    }
+
+    private void onFetchSliced(FetchSliced sliced) {
+        Fetch fetch = sliced.fetch();
+        sliced.slice()
+                .filter(slice -> slice.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax()))
+                .ifPresentOrElse(slice -> delayOrRespond(fetch, LogSlice.ofFiles(slice)), () -> readEntries(fetch));
+    }
+
+    private void readEntries(Fetch fetch) {
+        var entries = replica.log()
+                .readFromOffset(fetch.offset(), replica.offsets().commitIndex(), maxBytes(fetch))
+                .toCompletableFuture();
+        if (entries.isDone() && !entries.isCompletedExceptionally()) {
+            onFetchRead(new FetchRead(fetch, entries.join(), null));
+        } else {
+            actor.pipeToSelf(
+                    entries, (read, failure) -> new FetchRead(fetch, read == null ? List.of() : read, failure));
+        }
+    }
+
+    private void onFetchRead(FetchRead read) {
+        Fetch fetch = read.fetch();
+        if (read.failure() == null) {
+            delayOrRespond(fetch, LogSlice.from(read.entries(), fetch.offset(), maxBytes(fetch)));
+        } else {
+            respond(fetch, onReadFailure(fetch.requestId(), "offset " + fetch.offset(), read.failure()));
+        }
+    }
+
+    private PartitionReply onReadFailure(long requestId, String what, @Nullable Throwable failure) {
+        if (!replica.isServing()
+                && replica.problem() == null
+                && LogCorruption.find(failure).isEmpty()) {
+            return rejection(requestId); // the log may have been truncated or replaced during the read
+        }
+        LogCorruption.find(failure)
+                .ifPresentOrElse(replica::onCorruption, () -> actor.getLog().error("{} cannot read {}", id, what, failure));
+        return new PartitionReply.ReplicaFailed(
+                requestId, "cannot read the log: " + (failure == null ? "" : failure.getMessage()));
+    }
+
+    private int maxBytes(Fetch fetch) {
+        return Math.min(fetch.maxBytes(), settings.fetchBytesMax());
+    }
+
+    private void delayOrRespond(Fetch fetch, LogSlice batches) {
+        // A result that ends before the high watermark has hit the size limit, so waiting would add nothing.
+        boolean hitSizeLimit =
+                !batches.isEmpty() && batches.nextOffset() < replica.offsets().highWatermark();
+        boolean enough = hitSizeLimit || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());
+        boolean mayWait = replica.isServing() || (fetch.mode().anyReplica() && replica.problem() == null);
+        if (enough || fetch.maxWaitMillis() <= 0 || !mayWait) {
+            load.fetched(batches.sizeBytes());
+            respond(
+                    fetch,
+                    new PartitionReply.Fetched(
+                            fetch.requestId(),
+                            batches,
+                            replica.log().startOffset(),
+                            replica.offsets().highWatermark()));
+        } else if (!delayedFetches.add(fetch, Math.min(fetch.minBytes(), maxBytes(fetch)) - (long) batches.sizeBytes())) {
+            respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.waitingFetchesMax()));
+        }
+    }
+}

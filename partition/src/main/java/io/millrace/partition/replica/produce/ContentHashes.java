@@ -1,0 +1,88 @@
+package io.millrace.partition.replica.produce;
+
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.producer.ContentHash;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.record.RecordCursor;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Computes and decodes the {@link ContentHash}es that accompany a produce request: 16 bytes per record, in record
+ * order. Each is the first half of the SHA-256 of:
+ *
+ * <pre>
+ * key size, 4 bytes, big endian (-1 if null) │ key │ value size, 4 bytes (-1 if null) │ value
+ * </pre>
+ */
+public final class ContentHashes {
+    private static final int BYTES = 2 * Long.BYTES;
+
+    private ContentHashes() {}
+
+    /**
+     * Hashes every record, decompressing batches as needed. Thread-safe.
+     *
+     * @param batches validated record batches
+     * @param decompressedBytesMax the limit on the decompressed size of one batch
+     */
+    public static Payload of(Payload batches, int decompressedBytesMax) {
+        MessageDigest sha256 = sha256();
+        ByteArrayOutputStream hashes = new ByteArrayOutputStream();
+        for (RecordBatch batch : RecordBatches.iterate(bytesOf(batches))) {
+            for (RecordCursor record = batch.cursor(decompressedBytesMax); record.next(); ) {
+                update(sha256, record.key());
+                update(sha256, record.value());
+                hashes.write(sha256.digest(), 0, BYTES);
+            }
+        }
+        return Payload.wrap(hashes.toByteArray());
+    }
+
+    /** Returns the encoded size of the hashes for this many records. */
+    public static long sizeBytes(int recordCount) {
+        return (long) BYTES * recordCount;
+    }
+
+    static boolean matchesRecordCount(Payload hashes, int recordCount) {
+        return hashes.sizeBytes() == sizeBytes(recordCount);
+    }
+
+    static List<ContentHash> read(Payload hashes) {
+        ByteBuffer from = ByteBuffer.wrap(hashes.array(), hashes.arrayOffset(), hashes.sizeBytes());
+        List<ContentHash> read = new ArrayList<>(hashes.sizeBytes() / BYTES);
+        while (from.hasRemaining()) {
+            read.add(new ContentHash(from.getLong(), from.getLong()));
+        }
+        return read;
+    }
+
+    private static void update(MessageDigest digest, @Nullable Bytes part) {
+        int size = part == null ? -1 : part.size();
+        for (int shift = 24; shift >= 0; shift -= 8) {
+            digest.update((byte) (size >> shift));
+        }
+        if (part != null) {
+            digest.update(part.unsafeArray(), part.unsafeOffset(), size);
+        }
+    }
+
+    private static Bytes bytesOf(Payload payload) {
+        return Bytes.wrap(payload.array(), payload.arrayOffset(), payload.sizeBytes());
+    }
+
+    private static MessageDigest sha256() {
+        try {
+            return MessageDigest.getInstance("SHA-256");
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("SHA-256 is not available", e);
+        }
+    }
+}

@@ -1,0 +1,136 @@
+package io.millrace.partition.replica.produce;
+
+import io.millrace.partition.replica.api.PartitionCommand.Produce;
+import io.millrace.partition.producer.ContentHash;
+import io.millrace.partition.producer.Digest;
+import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.producer.LogTime;
+import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.WriteVerdict;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Checks a leader's produce requests for duplicates and sequence errors, in order. It also collects the digest and log
+ * time entries that must precede the accepted requests in the next proposal.
+ */
+public final class WriteAdmission {
+    /** How many log time entries are written per producer expiry period. */
+    private static final int LOG_TIMES_PER_EXPIRY = 24;
+
+    private final boolean byContent;
+    private final Supplier<ProducerState> producerState;
+    private final LongSupplier wallClockMillis;
+
+    private final List<ContentHash> hashes = new ArrayList<>();
+    private final List<Digest.SequencedBatch> batches = new ArrayList<>();
+    private long millis;
+    private long baseOffset;
+    private boolean digestStarted;
+
+    private final LongSupplier producerExpiryMillis;
+    private boolean numbered;
+    /** The last log time that this leader proposed. It may not be in the log yet. */
+    private long lastProposedTimeMillis = Long.MIN_VALUE;
+
+    /**
+     * Creates the admission check for one replica.
+     *
+     * @param byContent whether records are deduplicated by content; if not, no digests are produced
+     * @param producerExpiryMillis the minimum time that producer state is retained; read on every use
+     * @param producerState the producer state; read only once it is fully loaded
+     */
+    public WriteAdmission(
+            boolean byContent,
+            LongSupplier producerExpiryMillis,
+            Supplier<ProducerState> producerState,
+            LongSupplier wallClockMillis) {
+        this.producerExpiryMillis = producerExpiryMillis;
+        this.byContent = byContent;
+        this.producerState = producerState;
+        this.wallClockMillis = wallClockMillis;
+    }
+
+    WriteVerdict decide(Produce request, long nextOffset) {
+        Optional<ProducerBatch> batch = ProducerBatches.of(request.batches());
+        numbered |= batch.isPresent();
+        if (!byContent) {
+            return producerState.get().propose(batch, request.recordCount(), List.of(), nextOffset, 0);
+        }
+        if (!digestStarted) {
+            millis = wallClockMillis.getAsLong();
+            baseOffset = nextOffset;
+        }
+        List<ContentHash> contents = ContentHashes.read(
+                ContentHashes.matchesRecordCount(request.hashes(), request.recordCount())
+                        ? request.hashes()
+                        // the broker that received the request computed no hashes
+                        : ContentHashes.of(request.batches(), Integer.MAX_VALUE));
+        WriteVerdict verdict = producerState.get().propose(batch, request.recordCount(), contents, nextOffset, millis);
+        if (verdict instanceof WriteVerdict.Append append) {
+            digestStarted = true;
+            addToDigest(batch, contents, append.duplicates(), nextOffset);
+        }
+        return verdict;
+    }
+
+    private void addToDigest(
+            Optional<ProducerBatch> batch,
+            List<ContentHash> contents,
+            List<DuplicateRecord> duplicates,
+            long nextOffset) {
+        Set<Integer> duplicateIndexes = new HashSet<>();
+        duplicates.forEach(duplicate -> duplicateIndexes.add(duplicate.recordIndex()));
+        for (int recordIndex = 0; recordIndex < contents.size(); recordIndex++) {
+            if (!duplicateIndexes.contains(recordIndex)) {
+                hashes.add(contents.get(recordIndex));
+            }
+        }
+        batch.ifPresent(numbered -> batches.add(new Digest.SequencedBatch(numbered, nextOffset, duplicateIndexes.size())));
+    }
+
+    /**
+     * Returns a log time entry to append, if idempotent batches arrived since the last call and the previous entry is
+     * old enough.
+     */
+    Optional<LogTime> takeLogTime() {
+        if (!numbered) {
+            return Optional.empty();
+        }
+        numbered = false;
+        long now = wallClockMillis.getAsLong();
+        long expiry = producerExpiryMillis.getAsLong();
+        long last = Math.max(lastProposedTimeMillis, producerState.get().timeMillis());
+        if (last != Long.MIN_VALUE && now - last < expiry / LOG_TIMES_PER_EXPIRY) {
+            return Optional.empty();
+        }
+        lastProposedTimeMillis = now;
+        return Optional.of(new LogTime(now, now - expiry));
+    }
+
+    /** Forgets the last proposed log time, which may never have reached the log. */
+    void onLeadershipLost() {
+        lastProposedTimeMillis = Long.MIN_VALUE;
+    }
+
+    /**
+     * Returns the digest of the records accepted since the last call. Empty if there are none, or if content
+     * deduplication is off.
+     */
+    Optional<Digest> takeDigest() {
+        if (!digestStarted) {
+            return Optional.empty();
+        }
+        Digest digest = new Digest(millis, baseOffset, hashes, batches);
+        hashes.clear();
+        batches.clear();
+        digestStarted = false;
+        return Optional.of(digest);
+    }
+}

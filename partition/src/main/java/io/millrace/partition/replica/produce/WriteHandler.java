@@ -1,0 +1,296 @@
+package io.millrace.partition.replica.produce;
+
+import io.millrace.partition.replica.api.ProposalCounters;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.metrics.LoadMeter;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.PartitionCommand.Produce;
+import io.millrace.partition.replica.produce.ProposalBatcher.AssignedRequest;
+import io.millrace.partition.replica.produce.ProposalBatcher.Proposal;
+import io.millrace.partition.producer.ProducerBatch;
+import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.producer.WriteVerdict;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalInt;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Handles a replica's produce requests. It proposes them while the replica is the leader, and replies with their
+ * outcome.
+ */
+public final class WriteHandler {
+    /** An out-of-order batch waits between one and two of these intervals for its predecessor. */
+    private static final Duration OUT_OF_ORDER_ROUND = Duration.ofMillis(50);
+
+    /** The proposal id for internal entries that no request waits for. */
+    public static final long NO_PROPOSAL = -1;
+
+    /** A live view of the replica. */
+    public interface Replica {
+        /** Returns why the replica has stopped, or null while it is running. */
+        @Nullable String problem();
+
+        /** Returns whether a full disk is the only reason it stopped. */
+        boolean isOutOfSpace();
+
+        /** Returns whether the replica is the leader and knows the current commit index. */
+        boolean isServing();
+
+        /**
+         * Returns whether the log has too much unflushed data. If so, {@link #propose} is called once it has caught up.
+         */
+        boolean isLogBehind();
+
+        OptionalInt leader();
+
+        long term();
+
+        /** Returns the number of in-sync voters required to accept writes. */
+        int minInSync();
+    }
+
+    /** A timer message for which the replica's actor must call {@link #onOutOfOrderTimeout}. */
+    public enum OutOfOrderTimeout implements ReplicaMessage {
+        INSTANCE
+    }
+
+    /** A timer message for which the replica's actor must call {@link #propose()}. */
+    public enum LingerTimeout implements ReplicaMessage {
+        INSTANCE
+    }
+
+    private final Replica replica;
+    private final PartitionSettings settings;
+    private final TimerScheduler<ReplicaMessage> timers;
+    private final ActorRef<RaftCommand> raft;
+    private final WriteAdmission admission;
+    private final Disk disk;
+    private final ReplicaMetrics metrics;
+    private final LoadMeter load;
+    private final ProposalBatcher proposals;
+    private final AdmissionSequencer sequencer = new AdmissionSequencer();
+
+    private long nextOffset;
+    /** The number of in-sync voters, including this one. Valid only on the leader. */
+    private int inSync;
+    /** The last value reported to the metrics. */
+    private long queuedBytes;
+
+    public WriteHandler(
+            Replica replica,
+            PartitionSettings settings,
+            TimerScheduler<ReplicaMessage> timers,
+            ActorRef<RaftCommand> raft,
+            WriteAdmission admission,
+            Disk disk,
+            ReplicaMetrics metrics,
+            LoadMeter load) {
+        this.replica = replica;
+        this.settings = settings;
+        this.timers = timers;
+        this.raft = raft;
+        this.admission = admission;
+        this.disk = disk;
+        this.metrics = metrics;
+        this.load = load;
+        this.proposals = new ProposalBatcher(settings, System::nanoTime, metrics::committed);
+    }
+
+    // Requests
+
+    public void write(Produce produce) {
+        String problem = replica.problem();
+        if (replica.isOutOfSpace()) {
+            produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
+        } else if (problem != null) {
+            produce.replyTo().tell(new PartitionReply.ReplicaFailed(produce.requestId(), problem));
+        } else if (!replica.isServing()) {
+            respondNotLeader(produce);
+        } else if (!disk.space().leadersAcceptRecords()) {
+            produce.replyTo().tell(new PartitionReply.DiskFull(produce.requestId()));
+            raft.tell(RaftCommand.YieldLeadership.INSTANCE);
+        } else if (inSync < replica.minInSync()) {
+            produce.replyTo()
+                    .tell(new PartitionReply.NotEnoughReplicas(produce.requestId(), inSync, replica.minInSync()));
+        } else if (!proposals.offer(produce)) {
+            produce.replyTo().tell(new PartitionReply.Overloaded(produce.requestId(), settings.queueBytesMax()));
+        } else {
+            load.produced(produce.sizeBytes());
+            propose();
+        }
+        reportQueuedBytes();
+    }
+
+    public void write(PartitionCommand.ProduceInTerm message) {
+        if (replica.isServing() && replica.term() != message.term()) {
+            respondNotLeader(message.produce());
+        } else {
+            write(message.produce());
+        }
+    }
+
+    /** Proposes as many queued requests as the limits allow. */
+    public void propose() {
+        while (replica.isServing() && !replica.isLogBehind() && !shouldLinger()) {
+            ProposalCounters before = proposals.counters();
+            Optional<Proposal> next = proposals.next(nextOffset, replica.term(), sequencer);
+            scheduleOutOfOrderTimer();
+            if (next.isEmpty()) {
+                return;
+            }
+            Proposal proposal = next.get();
+            nextOffset = proposal.nextOffset();
+            ProposalCounters now = proposals.counters();
+            metrics.proposed(
+                    now.requests() - before.requests(),
+                    now.records() - before.records(),
+                    proposal.payload().sizeBytes());
+            propose(proposal);
+        }
+    }
+
+    /** Returns whether to wait for more requests. If so, a {@link LingerTimeout} message is scheduled. */
+    private boolean shouldLinger() {
+        long leftNanos = proposals.lingerNanos();
+        if (leftNanos > 0 && !timers.isTimerActive(LingerTimeout.INSTANCE)) {
+            timers.startSingleTimer(LingerTimeout.INSTANCE, Duration.ofNanos(leftNanos));
+        }
+        return leftNanos > 0;
+    }
+
+    /** Proposes the digest before the records, which must never be in the log without it. */
+    private void propose(Proposal proposal) {
+        long term = replica.term();
+        boolean hasRecords = proposal.payload().sizeBytes() > 0;
+        admission
+                .takeLogTime()
+                .ifPresent(time -> raft.tell(
+                        new RaftCommand.Propose(term, NO_PROPOSAL, EntryType.TIME, Payload.wrap(time.toBytes()))));
+        admission
+                .takeDigest()
+                .ifPresent(digest -> raft.tell(new RaftCommand.Propose(
+                        term,
+                        hasRecords ? NO_PROPOSAL : proposal.id(),
+                        EntryType.DIGEST,
+                        Payload.wrap(digest.toBytes()))));
+        if (hasRecords) {
+            raft.tell(new RaftCommand.Propose(term, proposal.id(), proposal.payload()));
+        }
+    }
+
+    public void onOutOfOrderTimeout() {
+        proposals.rejectExpiredOutOfOrder(sequencer);
+        reportQueuedBytes();
+        scheduleOutOfOrderTimer();
+    }
+
+    private void scheduleOutOfOrderTimer() {
+        if (proposals.hasOutOfOrder() && !timers.isTimerActive(OutOfOrderTimeout.INSTANCE)) {
+            timers.startSingleTimer(OutOfOrderTimeout.INSTANCE, OUT_OF_ORDER_ROUND);
+        }
+    }
+
+    private final class AdmissionSequencer implements ProposalBatcher.Sequencer {
+        @Override
+        public WriteVerdict decide(Produce request, long nextOffset) {
+            return admission.decide(request, nextOffset);
+        }
+
+        @Override
+        public void onCompleted(AssignedRequest request) {
+            respondProduced(request);
+        }
+
+        @Override
+        public void onRejected(Produce request, SequenceVerdict reason) {
+            ProducerBatch batch = ProducerBatches.of(request.batches()).orElseThrow();
+            request.replyTo().tell(new PartitionReply.SequenceRejected(request.requestId(), batch, reason));
+        }
+    }
+
+    // Replica events
+
+    /** @param nextOffset the offset for the new leader's first record */
+    public void onLeaderReady(long nextOffset) {
+        this.nextOffset = nextOffset;
+    }
+
+    /** Fails all requests after a change of role or term. The outcome of appended proposals is unknown. */
+    public void onRoleChanged() {
+        admission.onLeadershipLost();
+        proposals.abandonAppended(WriteHandler::respondOutcomeUnknown);
+        proposals.drainWaiting(this::respondNotLeader);
+    }
+
+    public void onAppended(RaftEvent.ProposalAppended proposal) {
+        proposals.onAppended(proposal.proposalId(), proposal.index());
+    }
+
+    public void onRejected(RaftEvent.ProposalRefused proposal) {
+        proposals.onRejected(proposal.proposalId(), assigned -> respondNotLeader(assigned.request()));
+    }
+
+    public void onCommitted(long index) {
+        proposals.onCommitted(index, WriteHandler::respondProduced);
+    }
+
+    /** @param voters the number of in-sync voters, including this replica */
+    public void onMembersInSync(int voters) {
+        inSync = voters;
+    }
+
+    /** Fails all requests because the replica has stopped. */
+    public void onStopped(String reason) {
+        proposals.abandonAll(WriteHandler::respondOutcomeUnknown, produce -> produce.replyTo()
+                .tell(new PartitionReply.ReplicaFailed(produce.requestId(), reason)));
+        reportQueuedBytes();
+    }
+
+    /** Updates the queued bytes metric. Must be called whenever requests may have left the queue. */
+    public void reportQueuedBytes() {
+        long now = proposals.queuedBytes();
+        if (now != queuedBytes) {
+            metrics.queued(now - queuedBytes);
+            queuedBytes = now;
+        }
+    }
+
+    /** Returns the totals over all proposals made so far. */
+    public ProposalCounters counters() {
+        return proposals.counters();
+    }
+
+    // Responses
+
+    private static void respondProduced(AssignedRequest assigned) {
+        Produce request = assigned.request();
+        request.replyTo()
+                .tell(new PartitionReply.Produced(
+                        request.requestId(),
+                        assigned.baseOffset(),
+                        request.recordCount(),
+                        assigned.repeated(),
+                        assigned.duplicates()));
+    }
+
+    private static void respondOutcomeUnknown(AssignedRequest assigned) {
+        assigned.request()
+                .replyTo()
+                .tell(new PartitionReply.OutcomeUnknown(assigned.request().requestId()));
+    }
+
+    private void respondNotLeader(Produce produce) {
+        produce.replyTo().tell(new PartitionReply.NotLeader(produce.requestId(), replica.leader()));
+    }
+}

@@ -1,0 +1,54 @@
+package io.millrace.partition.replica.recovery;
+
+import io.millrace.partition.replica.produce.ProducerBatches;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.producer.Digest;
+import io.millrace.partition.producer.LogTime;
+import io.millrace.partition.producer.ProducerState.LogUpdate;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatches;
+import java.util.ArrayList;
+import java.util.List;
+
+/** Extracts the producer state updates from log entries. */
+final class LoggedWrites {
+    private LoggedWrites() {}
+
+    /** Returns the updates in these entries, whose batches must have offsets assigned. */
+    static List<LogUpdate> extract(List<Entry> entries) {
+        List<LogUpdate> found = new ArrayList<>();
+        for (Entry entry : entries) {
+            if (entry.type() == EntryType.DATA) {
+                found.add(records(entry));
+            } else if (entry.type() == EntryType.DIGEST) {
+                found.add(new LogUpdate.DigestUpdate(
+                        entry.index(),
+                        entry.term(),
+                        Digest.fromBytes(entry.payload().toByteArray())));
+            } else if (entry.type() == EntryType.TIME) {
+                found.add(new LogUpdate.TimeUpdate(
+                        entry.index(), LogTime.fromBytes(entry.payload().toByteArray())));
+            }
+        }
+        return found;
+    }
+
+    private static LogUpdate.Records records(Entry entry) {
+        List<Digest.SequencedBatch> sequenced = new ArrayList<>(0);
+        Payload batches = entry.payload();
+        long baseOffset = -1;
+        int count = 0;
+        for (RecordBatch batch :
+                RecordBatches.iterate(Bytes.wrap(batches.array(), batches.arrayOffset(), batches.sizeBytes()))) {
+            baseOffset = baseOffset < 0 ? batch.baseOffset() : baseOffset;
+            count += batch.recordCount();
+            if (batch.hasProducer()) {
+                sequenced.add(new Digest.SequencedBatch(ProducerBatches.describe(batch), batch.baseOffset(), 0));
+            }
+        }
+        return new LogUpdate.Records(entry.index(), entry.term(), baseOffset, count, sequenced);
+    }
+}

@@ -1,0 +1,327 @@
+package io.millrace.partition.replica.recovery;
+
+import io.millrace.partition.replica.PartitionActor;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.log.LogCorruption;
+import akka.actor.typed.DispatcherSelector;
+import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.partition.raft.log.LogClosedException;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.producer.ProducerStateLoader;
+import io.millrace.partition.producer.ProducerState;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Manages a replica's {@link ProducerStateLoader} and its disk I/O. It loads the latest producer state snapshot, replays the
+ * log from there, and periodically writes a new snapshot. It belongs to one {@link PartitionActor}, which passes the
+ * events sent by this class back to it and receives the callbacks.
+ */
+public final class ProducerStateManager {
+    private static final int READ_BYTES = 4 << 20;
+    private static final int WINDOW_SIZE_FACTOR = 4;
+
+    /** The completion of a disk operation. */
+    public sealed interface Event extends ReplicaMessage {}
+
+    private record Loaded(int generation, ProducerSnapshotStore.@Nullable Snapshot snapshot, @Nullable Throwable failure)
+            implements Event {}
+
+    private record Read(int generation, @Nullable ReplayedEntries found, @Nullable Throwable failure) implements Event {}
+
+    private record Saved(@Nullable Throwable failure) implements Event {}
+
+    /** Callbacks to the replica. */
+    public interface Listener {
+        /** Called when more of the producer state has been loaded, possibly all of it. */
+        void onProgress();
+
+        /** Called for a prefix truncation decision that may not have been executed before the last restart. */
+        void onPrefixTruncationFound(Entry decision);
+
+        /** Called when replay hits a corrupted part of the log. */
+        void onCorruption(String problem);
+
+        /** Called when the replica cannot continue. */
+        void onFailure(String problem);
+    }
+
+    private final ActorContext<ReplicaMessage> actor;
+    private final ReplicaId id;
+    private final Optional<DedupBounds> bounds;
+    private final Disk disk;
+    private final Executor blocking;
+    /** The log bytes between snapshots, which roughly bounds the replay after a restart. */
+    private final long snapshotBytes;
+
+    private final Listener listener;
+
+    /** This field and the next are null until the log is open. */
+    private @Nullable ReplicaLog log;
+
+    private @Nullable ProducerStateLoader state;
+
+    /** Incremented whenever the log is replaced, so that results for an earlier log are ignored. */
+    private int generation;
+
+    private boolean readInProgress;
+    /**
+     * Set when replay hit corruption. Appends are then ignored until the log is replaced, because they would only
+     * accumulate.
+     */
+    private boolean awaitsLogReplacement;
+
+    private CompletableFuture<?> saving = CompletableFuture.completedFuture(null);
+    private boolean saveInProgress;
+    private long bytesSinceSaved;
+
+    /**
+     * Creates the manager for one replica.
+     *
+     * @param bounds the limits of content deduplication, or empty if it is off
+     * @param blocking the executor for disk I/O
+     * @param snapshotBytes the log bytes between two snapshots
+     */
+    public ProducerStateManager(
+            ActorContext<ReplicaMessage> actor,
+            ReplicaId id,
+            Optional<DedupBounds> bounds,
+            Disk disk,
+            Executor blocking,
+            long snapshotBytes,
+            Listener listener) {
+        this.actor = actor;
+        this.id = id;
+        this.bounds = bounds;
+        this.disk = disk;
+        this.blocking = blocking;
+        this.snapshotBytes = snapshotBytes;
+        this.listener = listener;
+    }
+
+    // Queries
+
+    /** Returns whether the state reflects the whole log. */
+    public boolean isLoaded() {
+        return state().isLoaded();
+    }
+
+    /** Returns whether all committed entries have been replayed. */
+    public boolean hasAllCommitted() {
+        return state().hasAllCommitted();
+    }
+
+    /** @throws IllegalStateException if the state is not fully loaded */
+    public ProducerState loadedState() {
+        return state().loadedState();
+    }
+
+    /** Discards proposed writes that did not reach the log and never will. */
+    public void abandonProposed() {
+        state().abandonProposed();
+    }
+
+    // Log events
+
+    public void onStarted(RaftEvent.Started started) {
+        log = started.log();
+        reload(started.lastIndex(), CompletableFuture.completedFuture(started.start()));
+    }
+
+    public void onSnapshotInstalled(Snapshot snapshot) {
+        generation++;
+        long index = snapshot.position().index();
+        state = new ProducerStateLoader(index);
+        state().restore(fromRaftSnapshot(snapshot).state(), index);
+        readInProgress = false;
+        awaitsLogReplacement = false;
+    }
+
+    public void onAppended(List<Entry> entries) {
+        if (awaitsLogReplacement) {
+            return;
+        }
+        for (Entry entry : entries) {
+            bytesSinceSaved += entry.payload().sizeBytes();
+        }
+        LoggedWrites.extract(entries).forEach(state()::onAppended);
+    }
+
+    public void onTruncated(long fromIndex) {
+        if (fromIndex <= state().committedIndex()) {
+            // These entries were committed, but a majority has since lost them (decision 013). Rebuild the state
+            // without them.
+            reload(fromIndex - 1, log().startSnapshot());
+        } else {
+            state().onTruncated(fromIndex);
+        }
+    }
+
+    public void onCommitted(long index) {
+        state().onCommitted(index);
+        continueReplay();
+        maybeSaveSnapshot();
+    }
+
+    private void reload(long lastIndex, CompletionStage<Optional<Snapshot>> logStart) {
+        generation++;
+        readInProgress = false;
+        awaitsLogReplacement = false;
+        state = new ProducerStateLoader(lastIndex);
+        load(lastIndex, logStart);
+    }
+
+    // Disk I/O
+
+    /** Handles an event that this class sent to the actor. */
+    public void on(Event event) {
+        if (event instanceof Loaded loaded && loaded.generation() == generation) {
+            onLoaded(loaded);
+        } else if (event instanceof Read read && read.generation() == generation) {
+            onRead(read);
+        } else if (event instanceof Saved saved) {
+            onSaved(saved);
+        }
+    }
+
+    /** @param logStart the snapshot that precedes the first log entry; not retained, because it can be megabytes */
+    private void load(long lastIndex, CompletionStage<Optional<Snapshot>> logStart) {
+        int requestGeneration = generation;
+        actor.pipeToSelf(
+                saving.handle((done, failure) -> lastIndex)
+                        .thenCombineAsync(
+                                logStart, (last, start) -> snapshots().latest(stateAtLogStart(start), last), blocking),
+                (snapshot, failure) -> new Loaded(requestGeneration, snapshot, failure));
+    }
+
+    private void onLoaded(Loaded loaded) {
+        ProducerSnapshotStore.Snapshot snapshot = loaded.snapshot();
+        if (LogClosedException.isCauseOf(loaded.failure())) {
+            return;
+        } else if (snapshot == null) {
+            listener.onFailure("cannot open the log's directory: " + loaded.failure());
+        } else if (snapshot.index() > state().lastIndexOnDisk()) {
+            load(state().lastIndexOnDisk(), log().startSnapshot()); // the log was truncated in the meantime
+        } else {
+            state().restore(snapshot.state(), snapshot.index());
+            continueReplay();
+            listener.onProgress();
+        }
+    }
+
+    /** Reads the next range of committed entries that the state lacks. At most one read is in flight. */
+    private void continueReplay() {
+        Optional<ProducerStateLoader.Range> range =
+                readInProgress ? Optional.empty() : state().nextReplayRange();
+        if (range.isPresent()) {
+            readInProgress = true;
+            var entries = log().read(range.get().first(), range.get().last(), READ_BYTES);
+            int requestGeneration = generation;
+            actor.pipeToSelf(entries.thenApply(ReplayedEntries::of), (found, failure) -> new Read(requestGeneration, found, failure));
+        }
+    }
+
+    private void onRead(Read read) {
+        ReplayedEntries found = read.found();
+        Optional<String> corruption = LogCorruption.find(read.failure());
+        if (corruption.isPresent()) {
+            // Leave the read marked as in progress. The replica cannot serve, and must not retry, until its log is
+            // replaced.
+            awaitsLogReplacement = true;
+            listener.onCorruption(corruption.get());
+            return;
+        }
+        readInProgress = false;
+        if (LogClosedException.isCauseOf(read.failure())) {
+            return;
+        } else if (found == null) {
+            listener.onFailure("cannot read the log: " + read.failure());
+            return;
+        }
+        state().replay(found.writes(), found.lastIndex());
+        found.truncations().forEach(listener::onPrefixTruncationFound);
+        bytesSinceSaved += found.sizeBytes();
+        continueReplay();
+        listener.onProgress();
+    }
+
+    private void maybeSaveSnapshot() {
+        if (!saveInProgress && state().isLoaded() && bytesSinceSaved >= snapshotIntervalBytes()) {
+            saveInProgress = true;
+            bytesSinceSaved = 0;
+            var snapshot = new ProducerSnapshotStore.Snapshot(
+                    state().committedIndex(),
+                    state().loadedState().committedCopy());
+            CompletableFuture<Void> written =
+                    CompletableFuture.runAsync(() -> snapshots().write(snapshot), this::runInChild);
+            saving = written;
+            actor.pipeToSelf(written, (done, failure) -> new Saved(failure));
+        }
+    }
+
+    /**
+     * Runs a task in a child actor on the blocking I/O dispatcher. The replica cannot terminate before its children, so
+     * no files appear after it has stopped.
+     */
+    private void runInChild(Runnable task) {
+        actor.spawnAnonymous(
+                Behaviors.setup(child -> {
+                    task.run();
+                    return Behaviors.stopped();
+                }),
+                DispatcherSelector.fromConfig(ReplicaContext.LOG_DISPATCHER));
+    }
+
+    /** Scales the interval with the deduplication window, so that snapshots stay a small share of all writes. */
+    private long snapshotIntervalBytes() {
+        return Math.max(
+                snapshotBytes, WINDOW_SIZE_FACTOR * state().loadedState().windowBytes());
+    }
+
+    private void onSaved(Saved saved) {
+        saveInProgress = false;
+        if (saved.failure() != null) {
+            actor.getLog().warn("{} cannot save a producer state snapshot; the next start will take longer", id, saved.failure());
+        }
+    }
+
+    private ProducerSnapshotStore.Snapshot stateAtLogStart(Optional<Snapshot> logStart) {
+        return logStart.map(this::fromRaftSnapshot).orElseGet(() -> new ProducerSnapshotStore.Snapshot(0, new ProducerState(bounds)));
+    }
+
+    private ProducerSnapshotStore.Snapshot fromRaftSnapshot(Snapshot snapshot) {
+        return new ProducerSnapshotStore.Snapshot(
+                snapshot.position().index(), PartitionStateMachine.decodeState(snapshot.state(), bounds));
+    }
+
+    /** Blocks on disk I/O. */
+    private ProducerSnapshotStore snapshots() {
+        try {
+            return new ProducerSnapshotStore(disk.storageOf(id), bounds);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private ReplicaLog log() {
+        return Optional.ofNullable(log).orElseThrow(() -> new IllegalStateException("the log is not open"));
+    }
+
+    private ProducerStateLoader state() {
+        return Optional.ofNullable(state).orElseThrow(() -> new IllegalStateException("the log is not open"));
+    }
+}

@@ -1,7 +1,0 @@
-package io.millrace.partition.state;
-
-/**
- * A hash of a record's key and value. It has 128 bits of a cryptographic hash, so that collisions can neither occur by
- * accident nor be constructed.
- */
-public record ContentHash(long high, long low) {}

@@ -1,9 +1,0 @@
-package io.millrace.partition.state;
-
-/**
- * A record that was not written because an identical one exists.
- *
- * @param recordIndex the zero-based index of the record in its request
- * @param offset the offset of the existing record
- */
-public record DuplicateRecord(int place, long offset) {}

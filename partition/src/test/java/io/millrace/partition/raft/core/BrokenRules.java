@@ -1,0 +1,33 @@
+package io.millrace.partition.raft.core;
+
+import io.millrace.partition.raft.model.TermHistory;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.membership.Configuration;
+import java.util.Random;
+
+/** Creates cores with deliberately broken rules, for the simulator's planted bugs. */
+public final class BrokenRules {
+    private BrokenRules() {}
+
+    /**
+     * Returns a core that starts membership changes before committing an entry in its term, as in the original §4.1 of
+     * 2014.
+     */
+    public static RaftCore changingTooEarly(
+            NodeId self,
+            Configuration atStart,
+            RaftSettings settings,
+            HardState hardState,
+            TermHistory log,
+            Random random,
+            long nowMillis) {
+        return new RaftCore(self, atStart, settings, hardState, log, random, nowMillis, new ConfChangeRules() {
+            @Override
+            boolean committedInTerm(long firstIndexOfTerm, long commitIndex) {
+                return true;
+            }
+        });
+    }
+}

@@ -1,0 +1,252 @@
+package io.millrace.partition.raft.runtime;
+
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.metrics.LedPartitions;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.FishingOutcomes;
+import akka.actor.testkit.typed.javadsl.ManualTime;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.transport.FrameReceiver;
+import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests that a quiesced member does no work. The test acts as the other two members and controls the clock. */
+class QuiescedMemberTest {
+    private static final NodeId SELF = new NodeId(1);
+    private static final NodeId SECOND = new NodeId(2);
+    private static final NodeId THIRD = new NodeId(3);
+    private static final Duration AN_HOUR = Duration.ofHours(1);
+
+    private static final ActorTestKit KIT =
+            ActorTestKit.create("sleepers", ManualTime.config().withFallback(ReplicaGroup.CONFIG));
+    private static final ManualTime TIME = ManualTime.get(KIT.system());
+    private static long lastTopicId;
+
+    private final ReplicaId id = new ReplicaId("orders", ++lastTopicId, 0, SELF.value());
+    private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
+    private final TestProbe<ReplicaMessage> others = KIT.createTestProbe();
+    private final BrokerReachabilityWatcher watcher = new BrokerReachabilityWatcher();
+    private final AtomicLong nowMillis = new AtomicLong();
+    private final AtomicInteger clockReads = new AtomicInteger();
+    private final CompletableFuture<FrameReceiver> receiver = new CompletableFuture<>();
+    private final ActorRef<RaftCommand> member;
+
+    QuiescedMemberTest(@TempDir Path directory) {
+        ReplicaContext context = new ReplicaContext(
+                Disk.in(directory, () -> DiskSpace.NORMAL),
+                new OpenLogs(),
+                new LedPartitions(),
+                RaftSettings.DEFAULT.withQuiesceAfterMillis(200).withLeaderSilenceTimeoutMillis(60_000),
+                LogSettings.DEFAULT,
+                new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
+                new ProbeRouter(),
+                new CapturingTransport(),
+                watcher,
+                new ElectionLimiter(),
+                new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
+                ReplicaMetrics.NONE,
+                () -> "",
+                () -> {
+                    clockReads.incrementAndGet();
+                    return nowMillis.get();
+                },
+                () -> 0);
+        Membership membership = Membership.ofVoters(new TreeSet<>(Set.of(SELF, SECOND, THIRD)));
+        member = KIT.spawn(RaftActor.create(
+                new RaftGroup(id, membership, true, 2, OffsetReader.withoutOffsets(), PartitionStateMachine::new),
+                context,
+                owner.getRef()));
+        owner.fishForMessage(
+                ReplicaGroup.TIMEOUT,
+                event -> event instanceof RaftEvent.Started
+                        ? FishingOutcomes.complete()
+                        : FishingOutcomes.continueAndIgnore());
+    }
+
+    @AfterAll
+    static void stopSystem() {
+        KIT.shutdownTestKit();
+    }
+
+    @AfterEach
+    void stop() {
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+    }
+
+    @Test
+    void quiescedLeaderSendsNothingAndHasNoTimer() {
+        leadUntilQuiesced();
+        advance(AN_HOUR); // a leftover timer from before quiescing may still fire, with no effect
+        int clockReadsBefore = clockReads.get();
+        for (int i = 0; i < 3; i++) {
+            advance(AN_HOUR);
+        }
+        assertThat(clockReads.get())
+                .as("no timer fired, since a timer always reads the clock")
+                .isEqualTo(clockReadsBefore);
+        TIME.expectNoMessageFor(AN_HOUR, others);
+    }
+
+    @Test
+    void quiescedFollowerSendsNothingAndHasNoTimer() {
+        followUntilQuiesced();
+        advance(AN_HOUR);
+        int clockReadsBefore = clockReads.get();
+        for (int i = 0; i < 3; i++) {
+            advance(AN_HOUR);
+        }
+        assertThat(clockReads.get()).isEqualTo(clockReadsBefore);
+        TIME.expectNoMessageFor(AN_HOUR, others);
+    }
+
+    @Test
+    void followerCampaignsSoonAfterTheLeaderBecomesUnreachable() {
+        followUntilQuiesced();
+        advance(AN_HOUR);
+        watcher.unreachable(SECOND.value());
+        status();
+        advance(Duration.ofMillis(RaftSettings.DEFAULT.electionTimeoutMillisMin()));
+        assertThat(await(Message.PreVoteRequest.class).to()).isEqualTo(SECOND);
+        assertThat(await(Message.PreVoteRequest.class).to()).isEqualTo(THIRD);
+    }
+
+    @Test
+    void leaderResumesHeartbeatsWhenItsFollowersBecomeUnreachable() {
+        leadUntilQuiesced();
+        advance(AN_HOUR);
+        watcher.unreachable(SECOND.value());
+        watcher.unreachable(THIRD.value());
+        assertThat(await(Message.AppendRequest.class).to()).isEqualTo(SECOND);
+        assertThat(await(Message.AppendRequest.class).to()).isEqualTo(THIRD);
+    }
+
+    @Test
+    void activeFollowerCampaignsSoonAfterTheLeadersConnectionCloses() {
+        deliver(new Message.AppendRequest(SECOND, SELF, 1, LogPosition.ZERO, List.of(), 0));
+        await(Message.AppendAccepted.class);
+        receiver.join().onDisconnected("another process");
+        advance(Duration.ofMillis(RaftSettings.DEFAULT.electionTimeoutMillisMin()));
+        TIME.expectNoMessageFor(Duration.ofMillis(1), others);
+        receiver.join().onDisconnected(others.getRef().path().address().hostPort());
+        status();
+        advance(Duration.ofMillis(RaftSettings.DEFAULT.electionTimeoutMillisMin()));
+        assertThat(await(Message.PreVoteRequest.class).to()).isEqualTo(SECOND);
+    }
+
+    @Test
+    void stoppingLeaderWakesItsFollowers() {
+        leadUntilQuiesced();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        assertThat(await(Message.Resigned.class).to()).isEqualTo(SECOND);
+        assertThat(await(Message.Resigned.class).to()).isEqualTo(THIRD);
+        watcher.unreachable(SECOND.value()); // would be a dead letter if the stopped actor were still registered
+    }
+
+    private void leadUntilQuiesced() {
+        member.tell(RaftCommand.Campaign.INSTANCE);
+        deliver(new Message.PreVoteResponse(SECOND, SELF, 1, true));
+        await(Message.VoteRequest.class);
+        deliver(new Message.VoteResponse(SECOND, SELF, 1, true));
+        for (int i = 0; i < 5; i++) {
+            deliver(new Message.AppendAccepted(SECOND, SELF, 1, 1));
+            deliver(new Message.AppendAccepted(THIRD, SELF, 1, 1));
+            advance(Duration.ofMillis(100));
+        }
+        assertThat(await(Message.Quiesce.class).to()).isEqualTo(SECOND);
+        assertThat(await(Message.Quiesce.class).to()).isEqualTo(THIRD);
+    }
+
+    private void followUntilQuiesced() {
+        deliver(new Message.Quiesce(SECOND, SELF, 1, LogPosition.ZERO));
+        await(Message.AppendAccepted.class);
+    }
+
+    private void deliver(Message message) {
+        member.tell(new RaftCommand.Deliver(new PeerMessage("", others.getRef().narrow(), message)));
+    }
+
+    /** Advances the clock and waits until the member has handled all expired timers. */
+    private void advance(Duration time) {
+        nowMillis.addAndGet(time.toMillis());
+        TIME.timePasses(time);
+        status();
+    }
+
+    private void status() {
+        TestProbe<RaftStatus> probe = KIT.createTestProbe();
+        member.tell(new RaftCommand.GetStatus(probe.getRef()));
+        probe.receiveMessage(ReplicaGroup.TIMEOUT);
+    }
+
+    private <M extends Message> M await(Class<M> type) {
+        List<ReplicaMessage> seen = others.fishForMessage(
+                ReplicaGroup.TIMEOUT,
+                sent -> type.isInstance(((PeerMessage) sent).message())
+                        ? FishingOutcomes.complete()
+                        : FishingOutcomes.continueAndIgnore());
+        return type.cast(((PeerMessage) seen.get(0)).message());
+    }
+
+    private final class CapturingTransport implements PeerTransport {
+        @Override
+        public void register(GroupKey group, FrameReceiver member) {
+            receiver.complete(member);
+        }
+
+        @Override
+        public void unregister(GroupKey group, FrameReceiver member) {}
+
+        @Override
+        public boolean send(String peer, GroupKey group, Supplier<List<ByteBuffer>> message) {
+            return false;
+        }
+    }
+
+    private final class ProbeRouter implements PeerRouter {
+        @Override
+        public boolean send(ReplicaId to, ReplicaMessage message) {
+            others.getRef().tell(message);
+            return true;
+        }
+
+        @Override
+        public boolean isReachable(int broker) {
+            return true;
+        }
+    }
+}

@@ -1,0 +1,589 @@
+package io.millrace.partition.raft.runtime;
+
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.TestDisk;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.metrics.LedPartitions;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import akka.actor.testkit.typed.javadsl.FishingOutcomes;
+import akka.actor.testkit.typed.javadsl.TestProbe;
+import akka.actor.typed.ActorRef;
+import akka.actor.typed.Behavior;
+import akka.persistence.testkit.javadsl.PersistenceTestKit;
+import akka.persistence.testkit.javadsl.SnapshotTestKit;
+import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.raft.message.TransferRejection;
+import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests a single member. The test acts as its owner and as the other two members. The clock is frozen, so only messages
+ * drive the member.
+ */
+class RaftActorTest {
+    private static final RaftSettings NO_TIMEOUTS =
+            new RaftSettings(1_000_000, 10_000_000, 20_000_000, 10, 1 << 20, 8 << 20, 64);
+    static final NodeId SELF = new NodeId(1);
+    static final NodeId SECOND = new NodeId(2);
+    static final NodeId THIRD = new NodeId(3);
+
+    private static final ActorTestKit KIT = ActorTestKit.create("members", ReplicaGroup.CONFIG);
+    private static final PersistenceTestKit JOURNAL = PersistenceTestKit.create(KIT.system());
+    private static long lastTopicId;
+
+    private final Path directory;
+    private Disk disk;
+    private final ReplicaId id = new ReplicaId("orders", ++lastTopicId, 0, SELF.value());
+    private final String journalId = "raft|" + id.entityId();
+    private final OpenLogs openLogs = new OpenLogs();
+    private final TestProbe<RaftEvent> owner = KIT.createTestProbe();
+    private final ElectionLimiter electionLimiter = new ElectionLimiter(1);
+    private final TestProbe<PeerMessage> peer = KIT.createTestProbe();
+    private ActorRef<RaftCommand> member;
+
+    RaftActorTest(@TempDir Path directory) {
+        this.directory = directory;
+        this.disk = Disk.in(directory, () -> DiskSpace.NORMAL);
+        member = start();
+    }
+
+    @AfterAll
+    static void stopSystem() {
+        KIT.shutdownTestKit();
+    }
+
+    @AfterEach
+    void stop() {
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+    }
+
+    private ActorRef<RaftCommand> start() {
+        return start(Set.of(SELF, SECOND, THIRD), 2);
+    }
+
+    private ActorRef<RaftCommand> start(Set<NodeId> bootstrapMembers, int others) {
+        return KIT.spawn(member(id, disk, openLogs, electionLimiter, bootstrapMembers, others, owner.getRef()));
+    }
+
+    /** Returns a bootstrap member of a group with the second and third nodes. */
+    static Behavior<RaftCommand> member(ReplicaId id, Disk disk, OpenLogs openLogs, ActorRef<RaftEvent> owner) {
+        return member(id, disk, openLogs, new ElectionLimiter(), Set.of(SELF, SECOND, THIRD), 2, owner);
+    }
+
+    private static Behavior<RaftCommand> member(
+            ReplicaId id,
+            Disk disk,
+            OpenLogs openLogs,
+            ElectionLimiter electionLimiter,
+            Set<NodeId> bootstrapMembers,
+            int others,
+            ActorRef<RaftEvent> owner) {
+        ReplicaContext context = new ReplicaContext(
+                disk,
+                openLogs,
+                new LedPartitions(),
+                NO_TIMEOUTS,
+                LogSettings.DEFAULT,
+                new CacheBudget(new CacheBudget.Limits(1 << 20, 1 << 20)),
+                new NoOpRouter(),
+                PeerTransport.NONE,
+                new BrokerReachabilityWatcher(),
+                electionLimiter,
+                new ReassignmentThrottle(() -> ReassignmentThrottle.UNLIMITED),
+                ReplicaMetrics.NONE,
+                () -> "",
+                () -> 0,
+                () -> 0);
+        Membership membership = Membership.ofVoters(new TreeSet<>(bootstrapMembers));
+        return RaftActor.create(
+                new RaftGroup(id, membership, true, others, OffsetReader.withoutOffsets(), PartitionStateMachine::new),
+                context,
+                owner);
+    }
+
+    private void restart() {
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        member = start();
+        awaitStart();
+    }
+
+    private void awaitStart() {
+        await(RaftEvent.Started.class);
+    }
+
+    private <E extends RaftEvent> E await(Class<E> type) {
+        List<RaftEvent> seen = owner.fishForMessage(
+                ReplicaGroup.TIMEOUT,
+                event -> type.isInstance(event) ? FishingOutcomes.complete() : FishingOutcomes.continueAndIgnore());
+        return type.cast(seen.get(0));
+    }
+
+    private void deliver(Message message) {
+        member.tell(new RaftCommand.Deliver(new PeerMessage("", peer.getRef(), message)));
+    }
+
+    private void requestVote(NodeId candidate, long term) {
+        deliver(new Message.VoteRequest(candidate, SELF, term, LogPosition.ZERO));
+    }
+
+    private Message nextResponse() {
+        return peer.receiveMessage(ReplicaGroup.TIMEOUT).message();
+    }
+
+    private RaftStatus status() {
+        TestProbe<RaftStatus> probe = KIT.createTestProbe();
+        member.tell(new RaftCommand.GetStatus(probe.getRef()));
+        return probe.receiveMessage(ReplicaGroup.TIMEOUT);
+    }
+
+    @Test
+    void messageFromAnotherClusterIsIgnored() {
+        awaitStart();
+        member.tell(new RaftCommand.Deliver(
+                new PeerMessage("other", peer.getRef(), new Message.VoteRequest(SECOND, SELF, 9, LogPosition.ZERO))));
+        requestVote(SECOND, 1);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 1, true));
+    }
+
+    @Test
+    void stoppingUnregistersTheLog() {
+        awaitStart();
+        assertThat(openLogs.after("")).isPresent();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        assertThat(openLogs.after("")).isEmpty();
+    }
+
+    @Test
+    void preVoteReceivedDuringStartupGetsAResponse() {
+        deliver(new Message.PreVoteRequest(SECOND, SELF, 1, LogPosition.ZERO));
+        assertThat(nextResponse()).isEqualTo(new Message.PreVoteResponse(SELF, SECOND, 1, true));
+    }
+
+    @Test
+    void campaignsOnceGrantedAPermitAndReleasesItWhenALeaderIsKnown() {
+        awaitStart();
+        ElectionLimiter.Ticket others = electionLimiter.newTicket(() -> {});
+        others.acquire(false);
+        member.tell(RaftCommand.Campaign.INSTANCE);
+        assertThat(status().role()).isEqualTo(Role.FOLLOWER);
+
+        others.release();
+        owner.awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            assertThat(status().role()).isEqualTo(Role.PRE_CANDIDATE);
+            return null;
+        });
+        TestProbe<String> next = KIT.createTestProbe();
+        assertThat(electionLimiter.newTicket(() -> next.getRef().tell("granted")).acquire(false))
+                .isFalse();
+        deliver(new Message.AppendRequest(SECOND, SELF, 3, LogPosition.ZERO, List.of(), 0));
+        next.expectMessage(ReplicaGroup.TIMEOUT, "granted");
+    }
+
+    @Test
+    void lostLogIsFatalForASoleReplicaButRebuiltIfOthersExist() throws IOException {
+        awaitStart();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        member = start(Set.of(SELF), 0);
+        member.tell(RaftCommand.Campaign.INSTANCE);
+        await(RaftEvent.Committed.class);
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        deleteLog();
+
+        member = start(Set.of(SELF), 0);
+        assertThat(await(RaftEvent.Failed.class).problem()).contains("no other replica");
+        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+
+        member = start(Set.of(SELF), 2);
+        awaitStart();
+        member.tell(RaftCommand.Campaign.INSTANCE);
+        assertThat(status().role())
+                .as("cannot vote until the other members readmit it")
+                .isEqualTo(Role.FOLLOWER);
+    }
+
+    @Test
+    void stoppingReleasesTheElectionPermit() {
+        awaitStart();
+        member.tell(RaftCommand.Campaign.INSTANCE);
+        TestProbe<String> next = KIT.createTestProbe();
+        assertThat(status().hardState().term()).isZero();
+        assertThat(electionLimiter.newTicket(() -> next.getRef().tell("granted")).acquire(false))
+                .isFalse();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        next.expectMessage(ReplicaGroup.TIMEOUT, "granted");
+    }
+
+    @Test
+    void voteIsJournaledAndSurvivesRestart() {
+        awaitStart();
+        requestVote(SECOND, 5);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 5, true));
+        assertThat(JOURNAL.persistedInStorage(journalId))
+                .last()
+                .isEqualTo(TermAndVote.of(new HardState(5, Optional.of(SECOND))));
+
+        restart();
+        assertThat(status().hardState().term()).isEqualTo(5);
+        assertThat(status().hardState().vote()).isEqualTo(Optional.of(SECOND));
+        requestVote(THIRD, 5);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, THIRD, 5, false));
+        requestVote(SECOND, 5);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 5, true));
+    }
+
+    /** Journal snapshots are not fsynced, so a power failure can leave one unreadable. */
+    @Test
+    void voteSurvivesRestartWithDeletedEventsAndUnreadableSnapshot() {
+        awaitStart();
+        long terms = 350;
+        for (long term = 1; term <= terms; term++) {
+            requestVote(SECOND, term);
+            nextResponse();
+        }
+        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
+                        JOURNAL.persistedInStorage(journalId).size())
+                .isLessThan((int) terms));
+        SnapshotTestKit.create(KIT.system()).failNextRead(journalId);
+        restart();
+        assertThat(status().hardState()).isEqualTo(new HardState(terms, Optional.of(SECOND)));
+    }
+
+    @Test
+    void journalFailureWithholdsTheVoteAndStopsTheMember() {
+        awaitStart();
+        JOURNAL.failNextPersisted(journalId);
+        requestVote(SECOND, 5);
+        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        peer.expectNoMessage(Duration.ZERO);
+
+        restart();
+        requestVote(THIRD, 5);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, THIRD, 5, true));
+    }
+
+    @Test
+    void termIsJournaledBeforeItsEntriesAreAccepted() {
+        awaitStart();
+        JOURNAL.failNextPersisted(journalId);
+        deliver(new Message.AppendRequest(SECOND, SELF, 3, LogPosition.ZERO, List.of(), 0));
+        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        peer.expectNoMessage(Duration.ZERO);
+    }
+
+    @Test
+    void unreadableJournalStopsTheMemberWithAReason() {
+        awaitStart();
+        requestVote(SECOND, 5);
+        nextResponse();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+
+        JOURNAL.failNextRead(journalId);
+        member = start();
+        RaftEvent.Failed failed = await(RaftEvent.Failed.class);
+        assertThat(failed.problem()).contains("cannot read term and vote");
+        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+    }
+
+    @Test
+    void logThatCannotBeOpenedStopsTheMemberWithAReason() throws IOException {
+        awaitStart();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        deleteLog();
+        Files.createFile(directory.resolve(id.group()));
+
+        member = start();
+        RaftEvent.Failed failed = await(RaftEvent.Failed.class);
+        assertThat(failed.problem()).contains("cannot open the log");
+        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+    }
+
+    private void deleteLog() throws IOException {
+        Path files = directory.resolve(id.group());
+        try (var all = Files.list(files)) {
+            for (Path file : all.toList()) {
+                Files.delete(file);
+            }
+        }
+        Files.delete(files);
+    }
+
+    private long incarnationInResponseTo(NodeId leader, long term) {
+        append(leader, term, new LogPosition(100, term));
+        return ((Message.AppendRejected) nextResponse()).incarnation();
+    }
+
+    @Test
+    void memberWithLostLogCannotVoteAndReportsANewIncarnation() throws IOException {
+        awaitStart();
+        requestVote(SECOND, 5);
+        nextResponse();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        deleteLog();
+
+        member = start();
+        awaitStart();
+        requestVote(SECOND, 6);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 6, false));
+        long incarnation = incarnationInResponseTo(SECOND, 6);
+        assertThat(incarnation).isNotZero();
+        restart();
+        assertThat(incarnationInResponseTo(SECOND, 6)).isEqualTo(incarnation);
+    }
+
+    @Test
+    void memberWithLostJournalCannotVoteAndReportsANewIncarnation() {
+        awaitStart();
+        append(SECOND, 3, LogPosition.ZERO, entry(1, 3));
+        assertThat(accepted()).isEqualTo(1);
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        JOURNAL.clearByPersistenceId(journalId);
+
+        member = start();
+        awaitStart();
+        requestVote(SECOND, 6);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 6, false));
+        assertThat(incarnationInResponseTo(SECOND, 6)).isNotZero();
+        assertThat(status().lastPosition()).isEqualTo(new LogPosition(1, 3));
+    }
+
+    @Test
+    void corruptedLogIsQuarantinedAndRebuilt() throws IOException {
+        stopAndCorruptLog();
+
+        member = start();
+        awaitStart();
+        assertThat(status().lastPosition()).isEqualTo(LogPosition.ZERO);
+        requestVote(SECOND, 6);
+        assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 6, false));
+        assertThat(directory.resolve(id.group() + Disk.QUARANTINE_SUFFIX)).isDirectory();
+    }
+
+    @Test
+    void quarantineDependsOnCurrentReplicasNotBootstrapMembers() throws IOException {
+        stopAndCorruptLog();
+
+        member = start(Set.of(SELF, SECOND, THIRD), 1);
+        await(RaftEvent.Failed.class);
+        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        assertThat(directory.resolve(id.group() + Disk.QUARANTINE_SUFFIX)).doesNotExist();
+
+        member = start(Set.of(SELF), 2);
+        awaitStart();
+        assertThat(status().lastPosition()).isEqualTo(LogPosition.ZERO);
+    }
+
+    private void stopAndCorruptLog() throws IOException {
+        awaitStart();
+        append(SECOND, 3, LogPosition.ZERO, entry(1, 3), entry(2, 3));
+        assertThat(accepted()).isEqualTo(2);
+        append(SECOND, 3, new LogPosition(2, 3), entry(3, 3));
+        assertThat(accepted()).isEqualTo(3);
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        Path group = directory.resolve(id.group());
+        try (var files = Files.list(group)) {
+            for (Path file : files.toList()) {
+                byte[] bytes = Files.readAllBytes(file);
+                if (file.toString().endsWith(".index")) {
+                    Files.delete(file);
+                } else {
+                    bytes[70] ^= 1; // in the first frame
+                    Files.write(file, bytes);
+                }
+            }
+        }
+    }
+
+    /** Makes the member the leader of term 1, with its no-op entry committed. */
+    private void becomeLeader() {
+        awaitStart();
+        deliver(new Message.AppendAccepted(SECOND, SELF, 0, 0)); // gives the member the peer's ActorRef
+        member.tell(RaftCommand.Campaign.INSTANCE);
+        deliver(new Message.PreVoteResponse(SECOND, SELF, 1, true));
+        deliver(new Message.VoteResponse(SECOND, SELF, 1, true));
+        deliver(new Message.AppendAccepted(SECOND, SELF, 1, 1));
+        await(RaftEvent.Committed.class);
+    }
+
+    @Test
+    void membershipChangeSurvivesRestart() {
+        becomeLeader();
+        member.tell(new RaftCommand.SetTarget(Set.of(SELF, SECOND)));
+        assertThat(status().membership().voters()).containsExactly(SELF, SECOND);
+        deliver(new Message.AppendAccepted(SECOND, SELF, 1, 2));
+        await(RaftEvent.Committed.class); // with two voters, a commit implies that the entry is on the local disk
+        restart();
+        assertThat(status().membership().voters()).containsExactly(SELF, SECOND);
+    }
+
+    @Test
+    void proposalsAreQueuedDuringLeadershipTransfer() {
+        becomeLeader();
+        TestProbe<TransferOutcome> replies = KIT.createTestProbe();
+        member.tell(new RaftCommand.TransferLeadership(THIRD, replies.getRef()));
+        member.tell(new RaftCommand.Propose(1, 77, Payload.EMPTY));
+        assertThat(status().lastPosition()).isEqualTo(new LogPosition(1, 1));
+        replies.expectNoMessage(Duration.ZERO);
+        deliver(new Message.VoteRequest(THIRD, SELF, 2, new LogPosition(1, 1), true));
+        replies.expectMessage(new TransferOutcome.Transferred());
+        assertThat(await(RaftEvent.ProposalRefused.class).proposalId()).isEqualTo(77);
+        // The role change must come second. Otherwise the owner would report the proposal's outcome as unknown.
+        assertThat(await(RaftEvent.RoleChanged.class).role()).isEqualTo(Role.FOLLOWER);
+    }
+
+    @Test
+    void transferToANonVoterIsRejectedImmediately() {
+        becomeLeader();
+        TestProbe<TransferOutcome> replies = KIT.createTestProbe();
+        member.tell(new RaftCommand.TransferLeadership(new NodeId(9), replies.getRef()));
+        replies.expectMessage(new TransferOutcome.Refused(TransferRejection.NOT_A_VOTER));
+    }
+
+    @Test
+    void memberDeletedWhileOpeningItsLogDoesNotStart() {
+        awaitStart();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        member = start();
+        member.tell(RaftCommand.Delete.INSTANCE);
+        owner.expectTerminated(member, ReplicaGroup.TIMEOUT);
+        assertThat(directory.resolve(id.group())).doesNotExist();
+    }
+
+    private void startOn(Disk another) {
+        awaitStart();
+        KIT.stop(member, ReplicaGroup.TIMEOUT);
+        disk = another;
+        member = start();
+    }
+
+    private static void awaitBlockedOn(TestDisk disk) {
+        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            assertThat(disk.blockedOperations()).isPositive();
+            return null;
+        });
+    }
+
+    private static Entry entry(long index, long term) {
+        return new Entry(index, term, EntryType.NOOP, Payload.EMPTY);
+    }
+
+    private void append(NodeId leader, long term, LogPosition previous, Entry... entries) {
+        deliver(new Message.AppendRequest(leader, SELF, term, previous, List.of(entries), 0));
+    }
+
+    private long accepted() {
+        return ((Message.AppendAccepted) nextResponse()).matchIndex();
+    }
+
+    @Test
+    void truncatedEntriesAreNotReadableWhileStillOnDisk() {
+        TestDisk hanging = new TestDisk();
+        startOn(hanging);
+        ReplicaLog log = await(RaftEvent.Started.class).log();
+        append(SECOND, 1, LogPosition.ZERO, entry(1, 1), entry(2, 1), entry(3, 1));
+        assertThat(accepted()).isEqualTo(3);
+        hanging.hang();
+        try {
+            append(THIRD, 2, new LogPosition(1, 1), entry(2, 2));
+            assertThat(await(RaftEvent.Truncated.class).fromIndex()).isEqualTo(2);
+            awaitBlockedOn(hanging);
+            assertThat(log.read(1, 3, 1 << 20).toCompletableFuture().join()).doesNotContain(entry(2, 1), entry(3, 1));
+            assertThat(log.read(2, 3, 1 << 20).toCompletableFuture().join()).containsExactly(entry(2, 2));
+            assertThat(log.read(3, 3, 1 << 20).toCompletableFuture().join()).isEmpty();
+            peer.expectNoMessage(Duration.ZERO); // no entry of the new term is on disk yet
+        } finally {
+            hanging.resume();
+        }
+        assertThat(accepted()).isEqualTo(2);
+    }
+
+    @Test
+    void durabilityReportForTruncatedEntriesIsIgnored() {
+        TestDisk hanging = new TestDisk();
+        startOn(hanging);
+        awaitStart();
+        append(SECOND, 1, LogPosition.ZERO, entry(1, 1));
+        assertThat(accepted()).isEqualTo(1);
+        hanging.hangFsyncs();
+        try {
+            append(SECOND, 1, new LogPosition(1, 1), entry(2, 1), entry(3, 1));
+            awaitBlockedOn(hanging);
+            append(THIRD, 2, new LogPosition(1, 1), entry(2, 2));
+            await(RaftEvent.Truncated.class);
+        } finally {
+            hanging.resume();
+        }
+        assertThat(accepted()).isEqualTo(2);
+        assertThat(status().durableIndex()).isEqualTo(2);
+        assertThat(status().lastPosition()).isEqualTo(new LogPosition(2, 2));
+    }
+
+    @Test
+    void recoversTheLastTermAndVoteFromEveryJournalPrefix() {
+        awaitStart();
+        requestVote(SECOND, 5);
+        nextResponse();
+        deliver(new Message.AppendRequest(THIRD, SELF, 6, LogPosition.ZERO, List.of(), 0));
+        nextResponse();
+        deliver(new Message.AppendRequest(SECOND, SELF, 7, LogPosition.ZERO, List.of(), 0));
+        nextResponse();
+        List<Object> journal = JOURNAL.persistedInStorage(journalId);
+        assertThat(journal).hasSizeGreaterThanOrEqualTo(3);
+        for (int length = 0; length <= journal.size(); length++) {
+            KIT.stop(member, ReplicaGroup.TIMEOUT);
+            JOURNAL.clearByPersistenceId(journalId);
+            JOURNAL.persistForRecovery(journalId, journal.subList(0, length));
+            member = start();
+            awaitStart();
+            TermAndVote last = length == 0 ? TermAndVote.of(HardState.INITIAL) : (TermAndVote) journal.get(length - 1);
+            assertThat(status().hardState()).isEqualTo(last.toHardState());
+        }
+    }
+
+    /** A router that drops everything, so that members are reachable only by ActorRef. */
+    private static final class NoOpRouter implements PeerRouter {
+        @Override
+        public boolean send(ReplicaId to, ReplicaMessage message) {
+            return false;
+        }
+
+        @Override
+        public boolean isReachable(int broker) {
+            return true;
+        }
+    }
+}

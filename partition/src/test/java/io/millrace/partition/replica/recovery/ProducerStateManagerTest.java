@@ -1,0 +1,101 @@
+package io.millrace.partition.replica.recovery;
+
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.TestDisk;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.Disk;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import akka.actor.testkit.typed.javadsl.ActorTestKit;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.storage.Storage;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Test;
+
+class ProducerStateManagerTest {
+    private static final ActorTestKit KIT = ActorTestKit.create("history", ReplicaGroup.CONFIG);
+
+    private final TestDisk disk = new TestDisk();
+    private final CountDownLatch writeStarted = new CountDownLatch(1);
+    private final CountDownLatch writeReleased = new CountDownLatch(1);
+
+    @AfterAll
+    static void stop() {
+        KIT.shutdownTestKit();
+    }
+
+    /** Returns a disk on which creating a producer state snapshot blocks until the test releases it. */
+    private Disk diskWithBlockingSnapshots() {
+        return new Disk() {
+            @Override
+            public Storage storageOf(ReplicaId replica) {
+                Storage storage = disk.storageOf(replica);
+                return (Storage) Proxy.newProxyInstance(
+                        Storage.class.getClassLoader(), new Class<?>[] {Storage.class}, (proxy, method, arguments) -> {
+                            if (method.getName().equals("create") && ((String) arguments[0]).startsWith("producers-")) {
+                                writeStarted.countDown();
+                                writeReleased.await();
+                            }
+                            try {
+                                return method.invoke(storage, arguments);
+                            } catch (InvocationTargetException e) {
+                                throw e.getCause();
+                            }
+                        });
+            }
+
+            @Override
+            public void delete(ReplicaId replica) {
+                throw new UnsupportedOperationException();
+            }
+
+            @Override
+            public void quarantine(ReplicaId replica) {
+                throw new UnsupportedOperationException();
+            }
+
+            @Override
+            public DiskSpace space() {
+                return DiskSpace.NORMAL;
+            }
+        };
+    }
+
+    /** Regression test: snapshot files appeared after the replica's directory had been deleted. */
+    @Test
+    void replicaDoesNotTerminateBeforeItsSnapshotIsWritten() throws InterruptedException {
+        ReplicaGroup group = new ReplicaGroup(
+                KIT,
+                broker -> diskWithBlockingSnapshots(),
+                ReplicaGroup.STABLE_RAFT,
+                1,
+                PartitionSettings.DEFAULT,
+                LogSettings.DEFAULT.withSegmentBytes(1_000),
+                1);
+        var leader = group.awaitLeader(0).leaderRef().orElseThrow();
+        for (int i = 0; i < 10; i++) {
+            group.produce(leader, "value " + i);
+        }
+        assertThat(writeStarted.await(ReplicaGroup.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+                .isTrue();
+
+        CompletableFuture<Void> closing = CompletableFuture.runAsync(group::close);
+        KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
+            assertThat(group.openLogs().count()).isZero();
+            return null;
+        });
+        assertThatThrownBy(() -> closing.get(200, TimeUnit.MILLISECONDS)).isInstanceOf(TimeoutException.class);
+        writeReleased.countDown();
+        closing.join();
+        assertThat(disk.storage.list()).anyMatch(name -> name.startsWith("producers-"));
+    }
+}
