@@ -1,21 +1,21 @@
 package io.millrace.broker;
 
-import io.millrace.broker.storage.NativeLibraries;
-import io.millrace.broker.api.Readiness;
 import akka.actor.BootstrapSetup;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.storage.DataDirectory;
-import io.millrace.broker.storage.StartupException;
-import io.millrace.broker.observability.health.FileDescriptors;
-import io.millrace.broker.observability.health.MemoryLimit;
-import io.millrace.broker.listener.http.ManagementBackend;
+import io.millrace.broker.api.Readiness;
 import io.millrace.broker.cluster.BootstrapService;
 import io.millrace.broker.cluster.ClusterRemoval;
 import io.millrace.broker.cluster.ReplicationNetwork;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.listener.http.ManagementBackend;
+import io.millrace.broker.observability.health.FileDescriptors;
+import io.millrace.broker.observability.health.MemoryLimit;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.broker.storage.NativeLibraries;
+import io.millrace.broker.storage.StartupException;
 import io.millrace.partition.raft.journal.JournalFsyncListener;
 import io.millrace.protocol.Version;
 import java.time.Duration;
@@ -108,12 +108,13 @@ public final class Broker implements AutoCloseable {
             NativeLibraries.load(directory.nativeLibraries());
             Readiness readiness = new Readiness();
             ManagementBackend management = new ManagementBackend();
-            listeners = BrokerListeners.open(settings, () -> directory.clusterId().orElse(""));
+            listeners =
+                    BrokerListeners.open(settings, () -> directory.clusterId().orElse(""));
             BrokerMetrics metrics = new BrokerMetrics(settings.metricsTopicsMax());
             BootstrapService bootstrap = new BootstrapService(settings, directory);
             ActorSystem<?> system = ActorSystem.create(
-                    BrokerGuardian.create(
-                            new BrokerResources(settings, directory, listeners, bootstrap, readiness, management, metrics)),
+                    BrokerGuardian.create(new BrokerResources(
+                            settings, directory, listeners, bootstrap, readiness, management, metrics)),
                     settings.cluster().name(),
                     ActorSystemSetup.create(
                             BootstrapSetup.create(ReplicationNetwork.withRole(settings, listeners.peers())),
@@ -189,7 +190,8 @@ public final class Broker implements AutoCloseable {
             return new Termination(Termination.Kind.OUT_OF_SPACE, "The disk is full: " + full.operation());
         }
         if (reason.isPresent() && reason.get().equals(CoordinatedShutdown.actorSystemTerminateReason())) {
-            return new Termination(Termination.Kind.FAILED, "This broker cannot continue after a fatal error; see the log above");
+            return new Termination(
+                    Termination.Kind.FAILED, "This broker cannot continue after a fatal error; see the log above");
         }
         if (ClusterRemoval.isShutdownReason(system)) {
             return new Termination(

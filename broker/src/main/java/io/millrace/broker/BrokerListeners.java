@@ -1,20 +1,18 @@
 package io.millrace.broker;
 
-import akka.actor.typed.Scheduler;
-import akka.dispatch.ExecutionContexts;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.storage.StartupException;
-import io.millrace.broker.observability.health.FileDescriptors;
-import io.millrace.broker.listener.stream.NativeProtocolServer;
 import io.millrace.broker.cluster.ReplicationNetwork;
+import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.listener.net.ConnectionLimits;
+import io.millrace.broker.listener.stream.NativeProtocolServer;
+import io.millrace.broker.observability.health.FileDescriptors;
+import io.millrace.broker.storage.StartupException;
 import io.millrace.partition.raft.transport.PeerConnections;
 import java.io.Closeable;
-import java.time.Duration;
 import java.util.function.Supplier;
 
 /** The listeners that the broker runs itself. Akka manages all other ports. */
-record BrokerListeners(PeerConnections peers, NativeProtocolServer clients, ConnectionLimits limits) implements Closeable {
+record BrokerListeners(PeerConnections peers, NativeProtocolServer clients, ConnectionLimits limits)
+        implements Closeable {
     /**
      * Opens the listeners for peers and native clients.
      *

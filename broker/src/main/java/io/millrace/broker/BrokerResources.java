@@ -1,11 +1,11 @@
 package io.millrace.broker;
 
 import io.millrace.broker.api.Readiness;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.storage.DataDirectory;
-import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.cluster.BootstrapService;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
+import io.millrace.broker.storage.DataDirectory;
 
 /** The objects that {@link Broker} creates before the actor system starts. It also closes those that need closing. */
 record BrokerResources(

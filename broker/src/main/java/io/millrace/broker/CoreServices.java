@@ -1,7 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.broker.replicas.ReplicaManager;
-import io.millrace.broker.replicas.LocalReplicaHost;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
@@ -9,34 +7,36 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.Member;
-import io.millrace.broker.config.BrokerSettings;
-import io.millrace.broker.storage.DiskMonitor;
-import io.millrace.broker.coordinator.group.GroupCoordinatorSettings;
-import io.millrace.broker.coordinator.group.GroupCoordinatorManager;
-import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
-import io.millrace.broker.coordinator.group.state.GroupStateMachine;
-import io.millrace.broker.cluster.controller.LoadReporter;
 import io.millrace.broker.cluster.CrashDetector;
 import io.millrace.broker.cluster.JoinWatchdog;
 import io.millrace.broker.cluster.ReplicationNetwork;
 import io.millrace.broker.cluster.SingletonWatchdog;
 import io.millrace.broker.cluster.SplitWatchdog;
+import io.millrace.broker.cluster.controller.LoadReporter;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.coordinator.group.GroupCoordinatorManager;
+import io.millrace.broker.coordinator.group.GroupCoordinatorSettings;
+import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.coordinator.group.state.GroupStateMachine;
+import io.millrace.broker.replicas.LocalReplicaHost;
+import io.millrace.broker.replicas.ReplicaManager;
 import io.millrace.broker.routing.BrokerReachability;
 import io.millrace.broker.routing.LeaderDirectory;
+import io.millrace.broker.storage.DiskMonitor;
 import io.millrace.controller.Controller;
-import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.ControllerSingleton;
+import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
-import io.millrace.partition.raft.runtime.ElectionLimiter;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.metrics.LedPartitions;
-import io.millrace.partition.raft.runtime.ReassignmentThrottle;
-import io.millrace.partition.raft.runtime.ReplicaContext;
 import io.millrace.partition.hosting.ReplicaSharding;
 import io.millrace.partition.hosting.Scrubber;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
+import io.millrace.partition.raft.runtime.ElectionLimiter;
+import io.millrace.partition.raft.runtime.ReassignmentThrottle;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.replica.api.LeaderObserved;
 import java.nio.file.Files;
 import java.time.Clock;
 import java.util.List;
@@ -150,8 +150,8 @@ final class CoreServices {
                 SharedState::monotonicMillis,
                 System::currentTimeMillis,
                 LocalReplicaHost.GROUPS_SEGMENT_BYTES);
-        ActorRef<GroupCoordinatorManager.Command> coordinators =
-                context.spawn(GroupCoordinatorManager.create(leaderDirectory, coordinatorSettings), "group-coordinators");
+        ActorRef<GroupCoordinatorManager.Command> coordinators = context.spawn(
+                GroupCoordinatorManager.create(leaderDirectory, coordinatorSettings), "group-coordinators");
         Behavior<LeaderObserved> forwarder = Behaviors.receiveMessage(observed -> {
             coordinators.tell(new GroupCoordinatorManager.Observed(observed));
             return Behaviors.same();

@@ -3,10 +3,10 @@ package io.millrace.broker;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.config.SettingsLoader;
-import io.millrace.broker.storage.DataDirectory;
-import io.millrace.broker.storage.StartupException;
-import io.millrace.broker.storage.FreeSpaceWaiter;
 import io.millrace.broker.observability.logging.Logging;
+import io.millrace.broker.storage.DataDirectory;
+import io.millrace.broker.storage.FreeSpaceWaiter;
+import io.millrace.broker.storage.StartupException;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -35,7 +35,9 @@ import picocli.CommandLine.Option;
         sortOptions = false,
         footer = {
             "",
-            "Settings are read in this order, and later sources override earlier ones: built-in defaults," + " FILE, the environment (millrace.cluster.port is MILLRACE_CLUSTER_PORT), -Dkey=value," + " 'millrace broker config set'.",
+            "Settings are read in this order, and later sources override earlier ones: built-in defaults,"
+                    + " FILE, the environment (millrace.cluster.port is MILLRACE_CLUSTER_PORT), -Dkey=value,"
+                    + " 'millrace broker config set'.",
             "",
             "'millrace broker --help' lists the commands that manage running brokers."
         })
@@ -51,7 +53,10 @@ public final class Main implements Callable<Integer> {
             description = "Configuration file in HOCON format: millrace { broker-id = 1, ... }.")
     private @Nullable Path file;
 
-    @Option(names = "-D", paramLabel = "KEY=VALUE", description = "Override a setting, for example -Dmillrace.broker-id=2.")
+    @Option(
+            names = "-D",
+            paramLabel = "KEY=VALUE",
+            description = "Override a setting, for example -Dmillrace.broker-id=2.")
     private Map<String, String> overrides = new LinkedHashMap<>();
 
     @Option(names = "--check-config", description = "Validate the configuration and exit.")
@@ -87,7 +92,10 @@ public final class Main implements Callable<Integer> {
         });
         commandLine.setExecutionExceptionHandler((thrown, command, parsed) -> {
             if (thrown instanceof InvalidSettingsException invalid) {
-                errors.println("millrace: the configuration has " + (invalid.problems().size() == 1 ? "an error:" : invalid.problems().size() + " errors:"));
+                errors.println("millrace: the configuration has "
+                        + (invalid.problems().size() == 1
+                                ? "an error:"
+                                : invalid.problems().size() + " errors:"));
                 invalid.problems().forEach(problem -> errors.println("  " + problem));
                 return EXIT_CONFIGURATION;
             }

@@ -1,25 +1,25 @@
 package io.millrace.broker;
 
-import io.millrace.broker.cluster.controller.ProducerIdManager;
-import io.millrace.broker.cluster.controller.LeaderTransferClient;
-import io.millrace.broker.cluster.controller.ControllerClient;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.cluster.controller.LeaderTransferClient;
+import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.coordinator.group.GroupLagCache;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
-import io.millrace.broker.listener.grpc.ResponseMemoryPool;
+import io.millrace.broker.coordinator.group.GroupLagCache;
 import io.millrace.broker.listener.grpc.GrpcServer;
 import io.millrace.broker.listener.grpc.JsonActions;
+import io.millrace.broker.listener.grpc.ResponseMemoryPool;
 import io.millrace.broker.listener.grpc.TopicLookup;
+import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
 import io.millrace.broker.observability.health.FileDescriptors;
-import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.health.HealthMonitor;
-import io.millrace.broker.listener.http.ManagementBackend;
+import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.metrics.BrokerGauges;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.PartitionGateway;
@@ -70,7 +70,8 @@ final class RequestServices {
         ControllerClient topicChanges = new ControllerClient(
                 system, core.controller(), () -> shared.metadata().current().appliedIndex());
         TopicLookup topics = new TopicLookup(shared.metadata()::current, resources.readiness());
-        GroupCoordinatorClient groups = new GroupCoordinatorClient(topics::metadata, gateway, topicChanges, core.groupLimits());
+        GroupCoordinatorClient groups =
+                new GroupCoordinatorClient(topics::metadata, gateway, topicChanges, core.groupLimits());
         ResponseMemoryPool responseMemory =
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
         registerGauges(gateway, responseMemory, health, groups);
@@ -158,7 +159,11 @@ final class RequestServices {
         return new HealthService(sources, Clock.systemUTC(), behavior -> context.spawn(behavior, "health-watch"));
     }
 
-    private void registerGauges(PartitionGateway gateway, ResponseMemoryPool responseMemory, HealthService health, GroupCoordinatorClient groups) {
+    private void registerGauges(
+            PartitionGateway gateway,
+            ResponseMemoryPool responseMemory,
+            HealthService health,
+            GroupCoordinatorClient groups) {
         BrokerGauges.Sources sources = new BrokerGauges.Sources(
                 settings.brokerId(),
                 Version.TEXT,
@@ -181,7 +186,8 @@ final class RequestServices {
 
     /** Called from any thread. */
     private Optional<String> clientAddressOf(int brokerId) {
-        return shared.metadata().current().broker(brokerId).map(broker -> broker.client().toString());
+        return shared.metadata().current().broker(brokerId).map(broker -> broker.client()
+                .toString());
     }
 
     /** Called from any thread. */

@@ -2,9 +2,9 @@ package io.millrace.broker;
 
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.broker.observability.health.ClusterClock;
 import io.millrace.broker.routing.LeaderView;
+import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.log.cache.CacheBudget;

@@ -57,7 +57,8 @@ final class ShutdownWatchdog {
     private void exitWithZeroAfterGracefulShutdown() {
         Broker broker = current;
         try {
-            if (betweenRuns || (broker != null && broker.awaitTermination().kind() == Broker.Termination.Kind.STOPPED)) {
+            if (betweenRuns
+                    || (broker != null && broker.awaitTermination().kind() == Broker.Termination.Kind.STOPPED)) {
                 LoggerFactory.getLogger(Broker.class).info("Stopped");
                 Runtime.getRuntime().halt(0);
             }
@@ -70,7 +71,8 @@ final class ShutdownWatchdog {
         try {
             var unused = broker.whenTerminated().toCompletableFuture().get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (Exception e) {
-            System.err.println("millrace: the graceful shutdown took longer than " + timeout.toMillis() + " ms (millrace.shutdown-timeout); halting now. No acknowledged records are lost");
+            System.err.println("millrace: the graceful shutdown took longer than " + timeout.toMillis()
+                    + " ms (millrace.shutdown-timeout); halting now. No acknowledged records are lost");
             Runtime.getRuntime().halt(Main.EXIT_REFUSED);
         }
     }

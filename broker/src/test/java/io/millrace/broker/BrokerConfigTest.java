@@ -88,10 +88,14 @@ class BrokerConfigTest extends SingleBrokerTestBase {
 
     @Test
     void invalidSettingChangesAreRejected() {
-        assertThat(rejectionMessage(config().putSettings("client.port", "9"))).contains("client.port cannot be changed at runtime");
-        assertThat(rejectionMessage(config().putSettings("clinet.port", "9"))).contains("unknown broker setting clinet.port");
-        assertThat(rejectionMessage(config().addResetSettings("clinet.port"))).contains("unknown broker setting clinet.port");
-        assertThat(rejectionMessage(config().putSettings("reassignment.max-per-broker", "many"))).contains("reassignment.max-per-broker");
+        assertThat(rejectionMessage(config().putSettings("client.port", "9")))
+                .contains("client.port cannot be changed at runtime");
+        assertThat(rejectionMessage(config().putSettings("clinet.port", "9")))
+                .contains("unknown broker setting clinet.port");
+        assertThat(rejectionMessage(config().addResetSettings("clinet.port")))
+                .contains("unknown broker setting clinet.port");
+        assertThat(rejectionMessage(config().putSettings("reassignment.max-per-broker", "many")))
+                .contains("reassignment.max-per-broker");
         assertThat(failure(() -> admin.alterBrokerConfig(config().setBrokerId(99)
                                 .putSettings("reassignment.max-per-broker", "2")
                                 .build()))

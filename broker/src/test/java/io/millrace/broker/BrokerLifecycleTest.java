@@ -1,7 +1,5 @@
 package io.millrace.broker;
 
-import io.millrace.broker.api.Readiness;
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -11,6 +9,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import com.google.protobuf.ByteString;
 import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
+import io.millrace.broker.api.Readiness;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.storage.ClusterIdentity;
 import io.millrace.broker.storage.ClusterRecord;
@@ -22,8 +21,8 @@ import io.millrace.protocol.v1.ClusterServiceGrpc;
 import io.millrace.protocol.v1.CreateTopicRequest;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
-import io.millrace.protocol.v1.GetNativeEndpointRequest;
 import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.GetNativeEndpointRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.Record;
@@ -36,6 +35,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -76,7 +76,8 @@ class BrokerLifecycleTest {
         // The reserve exceeds any real disk.
         try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.disk-reserve", "100 PiB"))) {
             var messages = MessageServiceGrpc.newBlockingStub(broker.channel()).withDeadlineAfter(30, TimeUnit.SECONDS);
-            SingleBrokerTestBase.GrpcError rejected = SingleBrokerTestBase.failure(() -> produce(broker, "orders", "b"));
+            SingleBrokerTestBase.GrpcError rejected =
+                    SingleBrokerTestBase.failure(() -> produce(broker, "orders", "b"));
             assertThat(rejected.code()).isEqualTo(Status.Code.RESOURCE_EXHAUSTED);
             assertThat(rejected.reason()).isEqualTo(ErrorReason.DISK_FULL);
             assertThat(rejected.retry()).isTrue();
@@ -116,7 +117,8 @@ class BrokerLifecycleTest {
     void brokerWithDuplicateIdStopsWithoutAffectingTheOther(@TempDir Path other) throws Exception {
         try (TestBroker first = TestBroker.start(directory, Map.of())) {
             create(first, "orders");
-            Broker.Termination termination = terminationOf(TestBroker.settings(other, Map.of("millrace.cluster.seeds", seedOf(first))));
+            Broker.Termination termination =
+                    terminationOf(TestBroker.settings(other, Map.of("millrace.cluster.seeds", seedOf(first))));
 
             assertThat(termination.kind()).isEqualTo(Broker.Termination.Kind.MISCONFIGURED);
             assertThat(termination.reason()).contains("broker id 1 is used by another broker", "millrace.broker-id");
@@ -148,8 +150,7 @@ class BrokerLifecycleTest {
 
     /** Broker 1 is the only voter, so broker 2 cannot restore its metadata. */
     @Test
-    void soleVoterDoesNotBootstrapAgainAfterLosingItsData(
-            @TempDir Path other, @TempDir Path wiped) throws Exception {
+    void soleVoterDoesNotBootstrapAgainAfterLosingItsData(@TempDir Path other, @TempDir Path wiped) throws Exception {
         TestBroker first = TestBroker.start(directory, Map.of());
         try (TestBroker second = TestBroker.start(
                 other,
@@ -257,8 +258,8 @@ class BrokerLifecycleTest {
             var listed = ClusterServiceGrpc.newBlockingStub(broker.channel())
                     .getMetadata(GetMetadataRequest.getDefaultInstance())
                     .getBrokers(0);
-            var nativeEndpoint =
-                    MessageServiceGrpc.newBlockingStub(broker.channel()).getNativeEndpoint(GetNativeEndpointRequest.getDefaultInstance());
+            var nativeEndpoint = MessageServiceGrpc.newBlockingStub(broker.channel())
+                    .getNativeEndpoint(GetNativeEndpointRequest.getDefaultInstance());
 
             assertThat(listed.getPort()).isEqualTo(1);
             assertThat(listed.getHttpPort()).isEqualTo(2);

@@ -1,7 +1,7 @@
 package io.millrace.broker;
 
-import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.quorum.MetadataView;
 import java.util.Optional;
 
 /** A factory for metadata views that are caught up, and that only the test updates. */

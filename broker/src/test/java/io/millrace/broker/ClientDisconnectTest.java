@@ -1,6 +1,5 @@
 package io.millrace.broker;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.grpc.StatusRuntimeException;
@@ -20,6 +19,7 @@ import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,7 +36,8 @@ class ClientDisconnectTest extends SingleBrokerTestBase {
     }
 
     /** An observer for a client that cancels its stream after the first response. */
-    private static final class CancellingObserver implements ClientResponseObserver<ProduceStreamRequest, ProduceStreamResponse> {
+    private static final class CancellingObserver
+            implements ClientResponseObserver<ProduceStreamRequest, ProduceStreamResponse> {
         final CountDownLatch responded = new CountDownLatch(1);
         final CountDownLatch ended = new CountDownLatch(1);
 
@@ -61,7 +62,8 @@ class ClientDisconnectTest extends SingleBrokerTestBase {
 
     private static void resend(String topic, int sequence) {
         try {
-            assertThat(messages.produce(batches(topic, idempotentBatch(9, sequence))).getBaseOffset())
+            assertThat(messages.produce(batches(topic, idempotentBatch(9, sequence)))
+                            .getBaseOffset())
                     .isEqualTo(sequence);
         } catch (StatusRuntimeException e) {
             // the broker remembers only the latest batches
@@ -113,12 +115,15 @@ class ClientDisconnectTest extends SingleBrokerTestBase {
                 response = stream.read();
             } while (!response.hasError() && sequence < 5);
             stream.halfClose();
-            assertThat(response.getError().getReason()).isIn(ErrorReason.OUTCOME_UNKNOWN, ErrorReason.REQUEST_TIMED_OUT);
+            assertThat(response.getError().getReason())
+                    .isIn(ErrorReason.OUTCOME_UNKNOWN, ErrorReason.REQUEST_TIMED_OUT);
 
             var calls = MessageServiceGrpc.newBlockingStub(slow.channel());
-            assertThat(calls.produce(batches("late", idempotentBatch(9, sequence))).getBaseOffset())
+            assertThat(calls.produce(batches("late", idempotentBatch(9, sequence)))
+                            .getBaseOffset())
                     .isEqualTo(sequence);
-            assertThat(calls.produce(batches("late", idempotentBatch(9, sequence + 1))).getBaseOffset())
+            assertThat(calls.produce(batches("late", idempotentBatch(9, sequence + 1)))
+                            .getBaseOffset())
                     .isEqualTo(sequence + 1);
         }
     }

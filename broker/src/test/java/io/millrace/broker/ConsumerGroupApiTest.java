@@ -99,8 +99,8 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
         assertThat(alone.getHeartbeatIntervalMillis()).isEqualTo(10_000);
 
         // The heartbeat is held until something changes, which happens when b joins.
-        Future<HeartbeatResponse> pending =
-                asyncGroups.heartbeat(heartbeat("a", alone).setMaxWaitMillis(10_000).build());
+        Future<HeartbeatResponse> pending = asyncGroups.heartbeat(
+                heartbeat("a", alone).setMaxWaitMillis(10_000).build());
         HeartbeatResponse b = groups.heartbeat(joining("b", topic).build());
         assertThat(partitions(b)).isEmpty();
         HeartbeatResponse half = pending.get(5, TimeUnit.SECONDS);
@@ -262,8 +262,8 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
                 .setSubscription(MemberSubscription.newBuilder().setPattern(prefix + ".*"))
                 .build());
         assertThat(none.getAssignmentList()).isEmpty();
-        Future<HeartbeatResponse> pending =
-                asyncGroups.heartbeat(heartbeat("a", none).setMaxWaitMillis(10_000).build());
+        Future<HeartbeatResponse> pending = asyncGroups.heartbeat(
+                heartbeat("a", none).setMaxWaitMillis(10_000).build());
         admin.createTopic(CreateTopicRequest.newBuilder()
                 .setName(prefix + "-1")
                 .setPartitions(3)
@@ -276,7 +276,8 @@ class ConsumerGroupApiTest extends SingleBrokerTestBase {
                 .setMemberEpoch(some.getMemberEpoch())
                 .build());
 
-        pending = asyncGroups.heartbeat(heartbeat("a", some).setMaxWaitMillis(10_000).build());
+        pending = asyncGroups.heartbeat(
+                heartbeat("a", some).setMaxWaitMillis(10_000).build());
         admin.deleteTopic(DeleteTopicRequest.newBuilder().setName(prefix + "-1").build());
         assertThat(pending.get(5, TimeUnit.SECONDS).getAssignmentList()).isEmpty();
         assertThat(committed()).isEmpty();

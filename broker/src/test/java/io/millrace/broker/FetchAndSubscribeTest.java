@@ -223,7 +223,8 @@ class FetchAndSubscribeTest extends SingleBrokerTestBase {
 
         Object next() throws InterruptedException {
             Objects.requireNonNull(call).request(1);
-            return Objects.requireNonNull(seen.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS), "timed out waiting for a response");
+            return Objects.requireNonNull(
+                    seen.poll(TIMEOUT_SECONDS, TimeUnit.SECONDS), "timed out waiting for a response");
         }
 
         SubscribeResponse response() throws InterruptedException {

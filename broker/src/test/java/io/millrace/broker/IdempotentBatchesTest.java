@@ -87,7 +87,8 @@ class IdempotentBatchesTest extends SingleBrokerTestBase {
                                 "sequence", "4",
                                 "expected_sequence", "3"),
                         false));
-        assertThat(messages.produce(batches(topic, idempotentBatch(producer, 0, 3, 1))).getBaseOffset())
+        assertThat(messages.produce(batches(topic, idempotentBatch(producer, 0, 3, 1)))
+                        .getBaseOffset())
                 .isEqualTo(3);
     }
 

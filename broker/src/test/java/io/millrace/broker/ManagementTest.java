@@ -173,17 +173,20 @@ class ManagementTest extends SingleBrokerTestBase {
                         .statusCode())
                 .isEqualTo(400);
 
-        HttpResponse<String> altered =
-                postAction("alter-topic", "{\"name\": \"by-http\", \"resetSettings\": [\"retention.ms\"], \"partitions\": 3}");
+        HttpResponse<String> altered = postAction(
+                "alter-topic", "{\"name\": \"by-http\", \"resetSettings\": [\"retention.ms\"], \"partitions\": 3}");
         assertThat(altered.statusCode()).as(altered.body()).isEqualTo(200);
         assertThat(topicNamed("by-http").getPartitionsCount()).isEqualTo(3);
         assertThat(topicNamed("by-http").getSettingsMap()).doesNotContainKey("retention.ms");
         assertThat(postAction("alter-topic", "{\"name\": \"by-http\", \"partitions\": 1}")
                         .statusCode())
                 .isEqualTo(400);
-        assertThat(postAction("delete-topic", "{\"name\": \"by-http\"}").statusCode()).isEqualTo(200);
-        assertThat(postAction("delete-topic", "{\"name\": \"by-http\"}").statusCode()).isEqualTo(404);
-        assertThat(postAction("delete-topic", "{\"name\": \"__groups\"}").statusCode()).isEqualTo(400);
+        assertThat(postAction("delete-topic", "{\"name\": \"by-http\"}").statusCode())
+                .isEqualTo(200);
+        assertThat(postAction("delete-topic", "{\"name\": \"by-http\"}").statusCode())
+                .isEqualTo(404);
+        assertThat(postAction("delete-topic", "{\"name\": \"__groups\"}").statusCode())
+                .isEqualTo(400);
     }
 
     @Test
@@ -201,8 +204,8 @@ class ManagementTest extends SingleBrokerTestBase {
         int self = broker.settings().brokerId();
         String partition = "{\"topic\": \"" + topic + "\", \"partition\": 0";
 
-        HttpResponse<String> there =
-                postAction("reassign-partitions", "{\"partitions\": [" + partition + ", \"brokers\": [" + self + "]}]}");
+        HttpResponse<String> there = postAction(
+                "reassign-partitions", "{\"partitions\": [" + partition + ", \"brokers\": [" + self + "]}]}");
         assertThat(there.statusCode()).as(there.body()).isEqualTo(200);
         assertThat(json(there).path("replicasAfter").path("" + self).asInt()).isPositive();
         assertThat(json(there).at("/brokers/0/after/replicas").asInt()).isPositive();
@@ -228,9 +231,13 @@ class ManagementTest extends SingleBrokerTestBase {
         assertThat(postAction("alter-broker-config", "{\"settings\": {\"reassignment.max-per-broker\": \"3\"}}")
                         .statusCode())
                 .isEqualTo(200);
-        assertThat(origin(json(broker.http("/api/v1/configuration")).path("settings"), "millrace.reassignment.max-per-broker"))
+        assertThat(origin(
+                        json(broker.http("/api/v1/configuration")).path("settings"),
+                        "millrace.reassignment.max-per-broker"))
                 .isEqualTo("DYNAMIC all brokers");
-        assertThat(postAction("alter-broker-config", "{\"brokerId\": 99, \"resetSettings\": [\"reassignment.max-per-broker\"]}")
+        assertThat(postAction(
+                                "alter-broker-config",
+                                "{\"brokerId\": 99, \"resetSettings\": [\"reassignment.max-per-broker\"]}")
                         .statusCode())
                 .isEqualTo(404);
         assertThat(postAction("alter-broker-config", "{\"settings\": {\"broker-id\": \"3\"}}")
@@ -242,8 +249,10 @@ class ManagementTest extends SingleBrokerTestBase {
         assertThat(json(alone).path("reason").asText()).isEqualTo("REASSIGNMENT_REFUSED");
         assertThat(postAction("undrain-broker", "{\"brokerId\": " + self + "}").statusCode())
                 .isEqualTo(200);
-        assertThat(postAction("undrain-broker", "{\"brokerId\": 99}").statusCode()).isEqualTo(404);
-        assertThat(postAction("unregister-broker", "{\"brokerId\": " + self + "}").statusCode())
+        assertThat(postAction("undrain-broker", "{\"brokerId\": 99}").statusCode())
+                .isEqualTo(404);
+        assertThat(postAction("unregister-broker", "{\"brokerId\": " + self + "}")
+                        .statusCode())
                 .isEqualTo(409);
     }
 
@@ -258,8 +267,10 @@ class ManagementTest extends SingleBrokerTestBase {
         assertThat(json(planned).path("offsets").get(0).path("after").asText()).isEqualTo("0");
         assertThat(json(done).path("offsets").get(0).path("before").asText()).isEqualTo("2");
         assertThat(json(done).path("offsets").get(0).path("after").asText()).isEqualTo("1");
-        assertThat(postAction("delete-group", "{\"group\": \"movers\"}").statusCode()).isEqualTo(200);
-        assertThat(postAction("delete-group", "{\"group\": \"movers\"}").statusCode()).isEqualTo(404);
+        assertThat(postAction("delete-group", "{\"group\": \"movers\"}").statusCode())
+                .isEqualTo(200);
+        assertThat(postAction("delete-group", "{\"group\": \"movers\"}").statusCode())
+                .isEqualTo(404);
     }
 
     @Test

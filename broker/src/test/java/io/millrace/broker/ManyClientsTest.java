@@ -71,7 +71,8 @@ class ManyClientsTest {
                     response.get();
                     written++;
                 } catch (ExecutionException e) {
-                    SingleBrokerTestBase.GrpcError error = errorOf((StatusRuntimeException) Objects.requireNonNull(e.getCause()));
+                    SingleBrokerTestBase.GrpcError error =
+                            errorOf((StatusRuntimeException) Objects.requireNonNull(e.getCause()));
                     assertThat(error.reason()).isEqualTo(ErrorReason.OVERLOADED);
                     assertThat(error.retry()).isTrue();
                 }

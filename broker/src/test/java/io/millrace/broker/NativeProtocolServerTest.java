@@ -1,6 +1,5 @@
 package io.millrace.broker;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -22,6 +21,7 @@ import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -129,7 +129,8 @@ class NativeProtocolServerTest extends SingleBrokerTestBase {
             ProduceStreamResponse rejected = receiveResponse(connection);
             assertThat(rejected.getCorrelationId()).isEqualTo(77);
             assertThat(rejected.getError().getReason()).isEqualTo(ErrorReason.MESSAGE_TOO_LARGE);
-            assertThat(receiveResponse(connection).getResponse().getBaseOffset()).isZero();
+            assertThat(receiveResponse(connection).getResponse().getBaseOffset())
+                    .isZero();
         }
         try (RawNativeConnection connection = RawNativeConnection.open(broker, "FetchStream")) {
             connection.send(FetchStreamRequest.newBuilder()

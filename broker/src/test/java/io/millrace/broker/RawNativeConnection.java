@@ -21,8 +21,8 @@ final class RawNativeConnection implements AutoCloseable {
 
     /** Connects without sending the handshake. */
     RawNativeConnection(TestBroker broker) throws IOException {
-        GetNativeEndpointResponse endpoint =
-                MessageServiceGrpc.newBlockingStub(broker.channel()).getNativeEndpoint(GetNativeEndpointRequest.getDefaultInstance());
+        GetNativeEndpointResponse endpoint = MessageServiceGrpc.newBlockingStub(broker.channel())
+                .getNativeEndpoint(GetNativeEndpointRequest.getDefaultInstance());
         identity = endpoint.getIdentity();
         socket = new Socket(InetAddress.getLoopbackAddress(), endpoint.getPort());
         in = new DataInputStream(socket.getInputStream());

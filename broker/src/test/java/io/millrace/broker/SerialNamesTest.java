@@ -22,7 +22,8 @@ import org.junit.jupiter.api.Test;
 
 /** Pins the manifests of all modules. They are stored and sent, so they may be added, but never changed. */
 class SerialNamesTest {
-    private static final String MANIFESTS = """
+    private static final String MANIFESTS =
+            """
             clock.request clock.response controller-reply.broker-id-taken controller-reply.broker-registered
             controller-reply.changed controller-reply.description controller-reply.invalid-assignment
             controller-reply.invalid-broker-settings controller-reply.invalid-partitions
@@ -45,7 +46,8 @@ class SerialNamesTest {
             metadata-outcome.replica-failed metadata.forwarded-proposal partition.status raft.hard-state
             """;
 
-    private static final ActorTestKit KIT = ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
+    private static final ActorTestKit KIT =
+            ActorTestKit.create(ConfigFactory.parseString("akka.actor.provider = local"));
     private static final Serialization SERIALIZATION = SerializationExtension.get(Adapter.toClassic(KIT.system()));
 
     private record Unnamed() implements JacksonSerializable {}

@@ -22,8 +22,8 @@ import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
-import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.Header;
+import io.millrace.protocol.v1.ListOffsetsRequest;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import io.millrace.protocol.v1.ProduceResponse;
@@ -165,7 +165,8 @@ class SingleBrokerTest extends SingleBrokerTestBase {
 
         int chosen = messages.produce(withoutPartition(topic, keyed)).getPartition();
 
-        assertThat(messages.produce(withoutPartition(topic, keyed)).getPartition()).isEqualTo(chosen);
+        assertThat(messages.produce(withoutPartition(topic, keyed)).getPartition())
+                .isEqualTo(chosen);
         List<Integer> roundRobin = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
             roundRobin.add(messages.produce(withoutPartition(topic, value("x"))).getPartition());

@@ -1,6 +1,5 @@
 package io.millrace.broker;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -32,6 +31,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -52,11 +52,13 @@ class StalledClientsTest {
 
     @Test
     void stalledClientsUseBoundedMemoryAndOthersKeepReading(@TempDir Path directory) throws Exception {
-        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.response-memory", RESPONSE_MEMORY_BYTES + ""))) {
+        try (TestBroker broker =
+                TestBroker.start(directory, Map.of("millrace.client.response-memory", RESPONSE_MEMORY_BYTES + ""))) {
             fill(broker);
             for (int i = 0; i < 3; i++) {
                 ManagedChannel channel = open(broker);
-                ClientCall<FetchStreamRequest, ?> stream = startCall(channel, MessageServiceGrpc.getFetchStreamMethod());
+                ClientCall<FetchStreamRequest, ?> stream =
+                        startCall(channel, MessageServiceGrpc.getFetchStreamMethod());
                 for (int j = 0; j < REQUESTS; j++) {
                     stream.sendMessage(FetchStreamRequest.newBuilder()
                             .setCorrelationId(j)
@@ -99,7 +101,8 @@ class StalledClientsTest {
     /** Each invalid 13-byte record produces an error of several hundred bytes. */
     @Test
     void produceResponsesAreBounded(@TempDir Path directory) throws Exception {
-        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.response-memory", RESPONSE_MEMORY_BYTES + ""));
+        try (TestBroker broker = TestBroker.start(
+                        directory, Map.of("millrace.client.response-memory", RESPONSE_MEMORY_BYTES + ""));
                 RawNativeConnection connection = RawNativeConnection.open(broker, "ProduceStream")) {
             fill(broker);
             Record bad = Record.newBuilder().setTimestampMillis(-1).build();
@@ -141,7 +144,8 @@ class StalledClientsTest {
 
     @Test
     void errorsListingManyInvalidRecordsCountAgainstLimit(@TempDir Path directory) throws Exception {
-        try (TestBroker broker = TestBroker.start(directory, Map.of("millrace.client.response-memory", RESPONSE_MEMORY_BYTES + ""))) {
+        try (TestBroker broker =
+                TestBroker.start(directory, Map.of("millrace.client.response-memory", RESPONSE_MEMORY_BYTES + ""))) {
             fill(broker);
             Record bad = Record.newBuilder().setTimestampMillis(-1).build();
             ClientCall<ProduceStreamRequest, ?> stream =
@@ -186,7 +190,8 @@ class StalledClientsTest {
 
     private ManagedChannel open(TestBroker broker) {
         ManagedChannel channel = NettyChannelBuilder.forAddress(
-                        "127.0.0.1", broker.settings().clientListener().address().port())
+                        "127.0.0.1",
+                        broker.settings().clientListener().address().port())
                 .usePlaintext()
                 .flowControlWindow(64 << 10)
                 .build();

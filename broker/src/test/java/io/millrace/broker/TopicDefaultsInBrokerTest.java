@@ -1,6 +1,5 @@
 package io.millrace.broker;
 
-import org.junit.jupiter.api.Tag;
 import static io.millrace.broker.SingleBrokerTestBase.batch;
 import static io.millrace.broker.SingleBrokerTestBase.batches;
 import static io.millrace.broker.SingleBrokerTestBase.fetch;
@@ -25,6 +24,7 @@ import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.ProduceResponse;
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 

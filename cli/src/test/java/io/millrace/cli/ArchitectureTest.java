@@ -21,6 +21,12 @@ class ArchitectureTest {
 
     @Test
     void usesOnlyThePublicApiOfTheClient() {
-        noClasses().that().resideInAPackage("io.millrace.cli..").should().dependOnClassesThat().resideInAPackage("io.millrace.client.internal..").check(CLASSES);
+        noClasses()
+                .that()
+                .resideInAPackage("io.millrace.cli..")
+                .should()
+                .dependOnClassesThat()
+                .resideInAPackage("io.millrace.client.internal..")
+                .check(CLASSES);
     }
 }

@@ -81,7 +81,11 @@ class CliTest {
     }
 
     private Result run(
-            InputStream in, OutputStream out, ByteArrayOutputStream captured, ByteArrayOutputStream err, String... args) {
+            InputStream in,
+            OutputStream out,
+            ByteArrayOutputStream captured,
+            ByteArrayOutputStream err,
+            String... args) {
         int status = MillraceCli.run(
                 new Console(
                         in,
@@ -559,8 +563,8 @@ class CliTest {
         Result stuck = run("wait-leaders", "quickstart", "--timeout", "1s");
         assertThat(stuck.status()).isEqualTo(1);
         assertThat(stuck.err())
-                .endsWith(
-                        "millrace: timed out waiting for the leaders of quickstart: elections are making no progress;" + " see 'millrace cluster status'\n");
+                .endsWith("millrace: timed out waiting for the leaders of quickstart: elections are making no progress;"
+                        + " see 'millrace cluster status'\n");
     }
 
     @Test

@@ -15,11 +15,11 @@ import io.millrace.client.consumer.TypedConsumer;
 import io.millrace.client.internal.admin.DefaultAdmin;
 import io.millrace.client.internal.consumer.DefaultConsumer;
 import io.millrace.client.internal.consumer.DefaultPartitionReader;
-import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterIdPin;
 import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.TransportFactory;
 import io.millrace.client.internal.producer.DefaultProducer;
 import io.millrace.client.internal.util.ClientThreads;
@@ -110,7 +110,8 @@ public final class MillraceClient implements AutoCloseable {
      * @return a producer of raw bytes
      */
     public Producer newProducer(ProducerSettings producerSettings) {
-        DefaultProducer producer = new DefaultProducer(producerSettings, settings, calls, timers, random, producers::remove);
+        DefaultProducer producer =
+                new DefaultProducer(producerSettings, settings, calls, timers, random, producers::remove);
         producers.add(producer);
         return producer;
     }
@@ -160,7 +161,8 @@ public final class MillraceClient implements AutoCloseable {
      * @return a consumer of raw bytes
      */
     public Consumer newConsumer(ConsumerSettings consumerSettings) {
-        DefaultConsumer consumer = new DefaultConsumer(consumerSettings, settings, calls, timers, random, consumers::remove);
+        DefaultConsumer consumer =
+                new DefaultConsumer(consumerSettings, settings, calls, timers, random, consumers::remove);
         consumers.add(consumer);
         return consumer;
     }

@@ -68,7 +68,8 @@ class ArchitectureTest {
     /** An application that fakes a client must be able to create its results and errors. */
     @Test
     void publicClassesHavePublicConstructors() {
-        List<Class<?>> withFactories = List.of(MillraceClient.class, MillraceClient.Builder.class, Serdes.class, JsonSerde.class);
+        List<Class<?>> withFactories =
+                List.of(MillraceClient.class, MillraceClient.Builder.class, Serdes.class, JsonSerde.class);
         for (JavaClass javaClass : CLASSES) {
             Class<?> type = javaClass.reflect();
             if (isVisible(type.getModifiers())

@@ -82,7 +82,8 @@ class AtomicBatchTest {
         cluster.createTopic("orders", 8);
         Producer producer = fixture.client.newProducer();
 
-        metadataOf(producer.sendBatch(List.of(record("a"), record("b").withPartition(5), record("c")), BatchMode.ATOMIC));
+        metadataOf(
+                producer.sendBatch(List.of(record("a"), record("b").withPartition(5), record("c")), BatchMode.ATOMIC));
 
         assertThat(cluster.values("orders", 5)).containsExactly("a", "b", "c");
     }

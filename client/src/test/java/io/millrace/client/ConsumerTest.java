@@ -11,8 +11,8 @@ import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.OffsetRange;
-import io.millrace.client.consumer.RecordHandler;
 import io.millrace.client.consumer.OffsetResetStrategy;
+import io.millrace.client.consumer.RecordHandler;
 import io.millrace.client.consumer.WorkerSettings;
 import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.Producer;
@@ -124,9 +124,13 @@ class ConsumerTest {
         while (records.size() < 5) {
             records.addAll(consumer.poll(TIMEOUT));
         }
-        assertThat(records.stream().filter(r -> r.topicPartition().equals(FIRST)).map(ConsumerTest::text))
+        assertThat(records.stream()
+                        .filter(r -> r.topicPartition().equals(FIRST))
+                        .map(ConsumerTest::text))
                 .containsExactly("a", "b", "c");
-        assertThat(records.stream().filter(r -> r.topicPartition().equals(SECOND)).map(ConsumerTest::text))
+        assertThat(records.stream()
+                        .filter(r -> r.topicPartition().equals(SECOND))
+                        .map(ConsumerTest::text))
                 .containsExactly("x", "y");
         assertThat(consumer.position(FIRST)).hasValue(3);
         assertThat(consumer.lag(FIRST)).hasValue(0);
@@ -253,7 +257,9 @@ class ConsumerTest {
         produce(FIRST, Collections.nCopies(6, "x".repeat(10_000)).toArray(String[]::new));
         Consumer consumer = consumer(ConsumerSettings.DEFAULT.withBufferBytesMax(50_000), FIRST, SECOND);
         for (int poll = 0; poll < 3; poll++) {
-            assertThat(consumer.poll(TIMEOUT)).as("records that fit into half of the buffer").hasSize(2);
+            assertThat(consumer.poll(TIMEOUT))
+                    .as("records that fit into half of the buffer")
+                    .hasSize(2);
         }
     }
 

@@ -160,7 +160,8 @@ final class FakeGroupCoordinator {
                     .toList();
             int quota = subscribers.isEmpty() ? 0 : (all.size() + subscribers.size() - 1) / subscribers.size();
             Optional<String> holder = subscribers.stream()
-                    .filter(id -> memberById(id).assigned.contains(key) && of(targets, id).size() < quota)
+                    .filter(id -> memberById(id).assigned.contains(key)
+                            && of(targets, id).size() < quota)
                     .findFirst();
             holder.or(() -> subscribers.stream()
                             .min(Comparator.comparingInt(id -> of(targets, id).size())))

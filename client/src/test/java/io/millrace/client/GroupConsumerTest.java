@@ -10,8 +10,8 @@ import io.millrace.client.consumer.ConsumerRecord;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
-import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.consumer.OffsetResetStrategy;
+import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.consumer.WorkerSettings;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
@@ -180,7 +180,9 @@ class GroupConsumerTest {
         consumer.commitSync(again.get(0));
         assertThat(cluster.groups().committed()).containsExactly("orders-0@3");
         consumer.commitSync(Map.of(partition, new OffsetAndMetadata(1)));
-        assertThat(cluster.groups().committed()).as("a stale commit does not rewind").containsExactly("orders-0@3");
+        assertThat(cluster.groups().committed())
+                .as("a stale commit does not rewind")
+                .containsExactly("orders-0@3");
     }
 
     /** Simulates a power failure on a topic whose {@code flush.policy} does not wait for fsync. */

@@ -189,8 +189,8 @@ class ProducerApiTest {
     void partitionerAppliesOnlyToRecordsWithoutAPartition() {
         cluster.createTopic("orders", 3);
         Partitioner last = (record, partitions) -> partitions - 1;
-        Producer producer =
-                fixture.client.newProducer(ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withPartitioner(last)));
+        Producer producer = fixture.client.newProducer(
+                ProducerSettings.DEFAULT.withHooks(ProducerHooks.NONE.withPartitioner(last)));
 
         assertThat(producer.sendSync(value("1")).partition()).isEqualTo(2);
         assertThat(producer.sendSync(value("2").withPartition(0)).partition()).isZero();

@@ -683,7 +683,8 @@ class ProducerTest {
     void waitForAMissingTopicIsLimitedByTheDeliveryTimeout() {
         Producer producer = fixture.client.newProducer(
                 ProducerSettings.DEFAULT.withBlockMax(FOREVER).withDeliveryTimeout(Duration.ofSeconds(10)));
-        assertThat(failureOf(producer.send(lateTopicRecord("a", true))).errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC);
+        assertThat(failureOf(producer.send(lateTopicRecord("a", true))).errorCode())
+                .isEqualTo(ErrorCode.UNKNOWN_TOPIC);
     }
 
     @ParameterizedTest
@@ -693,7 +694,9 @@ class ProducerTest {
         Producer producer = fixture.client.newProducer();
         producer.sendSync(lateTopicRecord("a", explicitPartition));
         fixture.client.admin().deleteTopic("late");
-        assertThat(failureOf(producer.send(lateTopicRecord("b", explicitPartition))).errorCode()).isEqualTo(ErrorCode.UNKNOWN_TOPIC);
+        assertThat(failureOf(producer.send(lateTopicRecord("b", explicitPartition)))
+                        .errorCode())
+                .isEqualTo(ErrorCode.UNKNOWN_TOPIC);
         assertThat(Duration.ofNanos(fixture.timers.nanoTime())).isLessThan(Duration.ofSeconds(5));
     }
 

@@ -165,7 +165,9 @@ class TypedClientsTest {
 
     private long committed() {
         try (Consumer consumer = fixture.client.newConsumer(GROUP)) {
-            return consumer.committed(List.of(FIRST)).getOrDefault(FIRST, new OffsetAndMetadata(-1)).offset();
+            return consumer.committed(List.of(FIRST))
+                    .getOrDefault(FIRST, new OffsetAndMetadata(-1))
+                    .offset();
         }
     }
 }

@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
@@ -35,6 +34,7 @@ import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -103,9 +103,10 @@ class AnyBrokerTest {
     void replicationUsesDedicatedConnections() {
         for (int id = 1; id <= BROKERS; id++) {
             int broker = id;
-            ProcessCluster.await("broker " + id + " is connected to both other brokers", () -> cluster.get(broker, "/metrics")
-                    .filter(metrics -> metrics.body().lines().anyMatch("millrace_peer_connections 2.0"::equals))
-                    .isPresent());
+            ProcessCluster.await(
+                    "broker " + id + " is connected to both other brokers", () -> cluster.get(broker, "/metrics")
+                            .filter(metrics -> metrics.body().lines().anyMatch("millrace_peer_connections 2.0"::equals))
+                            .isPresent());
         }
     }
 

@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -12,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,7 +27,8 @@ class BoundedMemoryTest {
 
     @Test
     void survivesConcurrentWritesOfTwiceItsHeapSize(@TempDir Path directory) throws Exception {
-        String limits = "millrace.client { pending-bytes = 24 MiB, connection-bytes = 8 MiB, response-memory = 16 MiB }";
+        String limits =
+                "millrace.client { pending-bytes = 24 MiB, connection-bytes = 8 MiB, response-memory = 16 MiB }";
         List<MillraceClient> clients = new ArrayList<>();
         try (ProcessCluster cluster = new ProcessCluster(directory, 1, id -> limits)) {
             cluster.start(1, "-Xmx200m");

@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -9,6 +8,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -23,11 +23,13 @@ class ConflictingReassignmentsTest {
     @Test
     void conflictingReassignmentIsRejectedAndBlockedDrainReportsReason(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(
-                directory, 4, id -> "millrace { cluster.metadata-voters = [1, 2, 3], reassignment.throttle = 1 MiB }")) {
+                directory,
+                4,
+                id -> "millrace { cluster.metadata-voters = [1, 2, 3], reassignment.throttle = 1 MiB }")) {
             cluster.startAll();
             succeeds(cluster, "topic", "create", "small", "--partitions", "2", "--replication-factor", "1");
             assertThat(succeeds(cluster, "topic", "reassign", "small", "--replication-factor", "2"))
-                    .contains("2 partitions to be moved", "the partitions of small are where they shall be");
+                    .contains("2 partitions to be moved", "reassignment of small is complete");
             succeeds(cluster, "topic", "delete", "small");
 
             succeeds(cluster, "topic", "create", "big", "--assign", "0=3");
@@ -39,7 +41,7 @@ class ConflictingReassignmentsTest {
             cluster.kill(4); // keeps the reassignment in progress
             ProcessCluster.Result second = cluster.administer("topic", "reassign", "big:0", "--to", "2", "--no-wait");
             assertThat(second.exitCode()).isEqualTo(1);
-            assertThat(second.err()).contains("big-0 is already moving to 4: cancel that first");
+            assertThat(second.err()).contains("big-0 is already being reassigned to 4");
             JsonNode inProgress = cluster.page(cluster.awaitController(), "/api/v1/controller")
                     .orElseThrow()
                     .path("inProgress");
@@ -51,14 +53,14 @@ class ConflictingReassignmentsTest {
                         .contains("broker 4 is drained, which changes a move that somebody asked for", "CARRIES");
             }
             assertThat(succeeds(cluster, "topic", "reassign", "big:0", "--to", "2", "--no-wait", "--replace"))
-                    .contains("instead of the move to 4");
+                    .contains("replacing the reassignment to 4");
             succeeds(cluster, "topic", "reassign", "big:0", "--cancel");
 
             Path output = directory.resolve("drain.out");
             Process drain = cluster.spawn(output, "broker", "drain", "3");
             ProcessCluster.await("the drain has started", () -> read(output).contains("broker 3: 1 replica left"));
             cluster.kill(3);
-            String blockedReason = "big-0 has no leader: nothing moves until";
+            String blockedReason = "big-0 has no leader: it cannot be reassigned until";
             ProcessCluster.await("the drain reports why it is blocked", () -> read(directory.resolve("drain.out.err"))
                     .contains(blockedReason));
             assertThat(succeeds(cluster, "cluster", "status"))

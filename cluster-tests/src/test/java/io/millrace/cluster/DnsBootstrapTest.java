@@ -1,12 +1,12 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -27,7 +27,10 @@ class DnsBootstrapTest {
         int port = ProcessCluster.freePorts(1)[0];
         try (NameServer dns = new NameServer();
                 ProcessCluster cluster = ProcessCluster.onOneHttpPort(
-                        directory, BROKERS, port, id -> dnsSettings(dns, (id == 1 ? "all.test:" : "late.test:") + port))) {
+                        directory,
+                        BROKERS,
+                        port,
+                        id -> dnsSettings(dns, (id == 1 ? "all.test:" : "late.test:") + port))) {
             dns.setAddresses("all.test", "127.0.0.1", "127.0.0.2", "127.0.0.3");
             dns.setAddresses("late.test", "127.0.0.2", "127.0.0.3");
             for (int id = 1; id <= BROKERS; id++) {
@@ -49,7 +52,8 @@ class DnsBootstrapTest {
     @Test
     void brokersAreDiscoveredThroughSrvRecords(@TempDir Path directory) throws Exception {
         try (NameServer dns = new NameServer();
-                ProcessCluster cluster = new ProcessCluster(directory, BROKERS, id -> dnsSettings(dns, "millrace.test"))) {
+                ProcessCluster cluster =
+                        new ProcessCluster(directory, BROKERS, id -> dnsSettings(dns, "millrace.test"))) {
             dns.setServices("_http._tcp.millrace.test", cluster.seeds().split(","));
             for (int id = 1; id <= BROKERS; id++) {
                 cluster.start(id);

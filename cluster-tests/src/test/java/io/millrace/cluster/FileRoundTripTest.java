@@ -47,7 +47,8 @@ class FileRoundTripTest {
                         .start());
             }
             int sharedLeader = cluster.awaitLeader("commit", 0);
-            assertThat(cluster.administer("topic", "transfer-leader", "os", "-p", "0", "--to", String.valueOf(sharedLeader)))
+            assertThat(cluster.administer(
+                            "topic", "transfer-leader", "os", "-p", "0", "--to", String.valueOf(sharedLeader)))
                     .matches(result -> result.exitCode() == 0, "one broker leads both topics");
             try (OutputStream first = new BufferedOutputStream(producers.get(0).getOutputStream());
                     OutputStream second =
@@ -75,7 +76,9 @@ class FileRoundTripTest {
                 assertThat(produce.waitFor(ProcessCluster.TIMEOUT.toSeconds(), TimeUnit.SECONDS))
                         .isTrue();
                 assertThat(produce.exitValue())
-                        .as("every line was acknowledged: %s", ProcessCluster.tail(errorFileOf(TOPICS.get(i), directory)))
+                        .as(
+                                "every line was acknowledged: %s",
+                                ProcessCluster.tail(errorFileOf(TOPICS.get(i), directory)))
                         .isZero();
             }
             assertConsumesSameBytes(cluster, directory, lines);
@@ -164,7 +167,8 @@ class FileRoundTripTest {
         String difference = difference(Files.readAllLines(read), written);
         assertThat(sha256(actual)).as(difference).isEqualTo(sha256(expected));
         System.out.printf(
-                "produced %,d lines and consumed the same %,d bytes, sha256 %s%n", written.size(), actual.length, sha256(actual));
+                "produced %,d lines and consumed the same %,d bytes, sha256 %s%n",
+                written.size(), actual.length, sha256(actual));
     }
 
     private static String difference(List<String> read, List<String> written) {

@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -15,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -39,7 +39,8 @@ class GroupCommandsTest {
             assertThat(groups).hasSize(1);
             assertThat(groups.get(0).path("group").asText()).isEqualTo("workers");
             assertThat(groups.get(0).path("members").asInt()).isEqualTo(1);
-            ProcessCluster.Result rejected = cluster.administer("group", "reset-offsets", "workers", "--to", "earliest");
+            ProcessCluster.Result rejected =
+                    cluster.administer("group", "reset-offsets", "workers", "--to", "earliest");
             assertThat(rejected.exitCode()).isNotZero();
             assertThat(rejected.err()).contains("member");
 

@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -24,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -93,8 +93,7 @@ class HostileEnvironmentTest {
         }
     }
 
-    private void missingCodecIsNotReportedAsCorruption(ProcessCluster cluster, String javaOption)
-            throws Exception {
+    private void missingCodecIsNotReportedAsCorruption(ProcessCluster cluster, String javaOption) throws Exception {
         Path errors = directory.resolve("consume.err");
         ProcessBuilder consume = cluster.millrace("consume", "zstd", "--from-beginning", "--until-end")
                 .redirectError(errors.toFile());

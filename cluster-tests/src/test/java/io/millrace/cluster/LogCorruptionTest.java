@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -10,6 +9,7 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,7 +21,9 @@ class LogCorruptionTest {
     @Test
     void scrubberDetectsCorruptionAndReplicaIsRebuilt(@TempDir Path directory) throws Exception {
         try (ProcessCluster cluster = new ProcessCluster(
-                directory, 3, id -> "millrace { scrub-interval = 1 s, scrub-rate = 64 MiB, segment-size = 64 KiB }\n")) {
+                directory,
+                3,
+                id -> "millrace { scrub-interval = 1 s, scrub-rate = 64 MiB, segment-size = 64 KiB }\n")) {
             cluster.startAll();
             cluster.administer("topic", "create", "kept", "--partitions", "1", "--replication-factor", "3");
             Path lines = directory.resolve("lines");
@@ -44,7 +46,7 @@ class LogCorruptionTest {
             ProcessCluster.await("the follower is in sync again", () -> isInSync(cluster, leader, follower));
             assertThat(Files.readString(cluster.outputOf(follower)))
                     .contains("continues with a damaged log", "a frame with an invalid checksum")
-                    .contains("sets its damaged log aside");
+                    .contains("is quarantining its corrupted log");
             assertThat(cluster.awaitLeader("kept", 0)).isEqualTo(leader);
 
             // Without the old leader, the repaired replica is needed for every quorum.

@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -9,6 +8,7 @@ import java.nio.file.Path;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,7 +36,7 @@ class LostDirectoryTest {
             awaitVoter(cluster, "/api/v1/metadata");
             awaitVoter(cluster, "/api/v1/topics/kept/partitions/0");
             awaitVoter(cluster, "/api/v1/topics/kept/partitions/1");
-            assertThat(Files.readString(cluster.outputOf(2))).contains("__metadata-0~0@2 finds nothing here");
+            assertThat(Files.readString(cluster.outputOf(2))).contains("__metadata-0~0@2 has no local data");
 
             // Broker 2 is now needed for every quorum, including the metadata quorum.
             cluster.kill(3);

@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -8,6 +7,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -64,7 +64,8 @@ class MembershipTest {
             int logged = cluster.log(2).length();
             cluster.pause(1);
             ProcessCluster.await(
-                    "broker 2 reports broker 1 as unreachable", () -> cluster.log(2).indexOf("cannot be reached", logged) >= 0);
+                    "broker 2 reports broker 1 as unreachable",
+                    () -> cluster.log(2).indexOf("cannot be reached", logged) >= 0);
             long resumeNanos = System.nanoTime() + PAUSE.toNanos();
             ProcessCluster.await("the pause is over", () -> System.nanoTime() - resumeNanos > 0);
             cluster.resume(1);

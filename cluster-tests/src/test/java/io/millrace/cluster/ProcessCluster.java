@@ -310,8 +310,7 @@ public final class ProcessCluster implements AutoCloseable {
                 .start();
         processes.add(process);
         if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
-            throw new AssertionError(
-                    "millrace " + List.of(arguments) + " timed out; stderr: " + Files.readString(err));
+            throw new AssertionError("millrace " + List.of(arguments) + " timed out; stderr: " + Files.readString(err));
         }
         return new Result(process.exitValue(), Files.readString(out), Files.readString(err));
     }

@@ -1,6 +1,5 @@
 package io.millrace.cluster;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -13,6 +12,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -73,8 +73,7 @@ class StartupFailureTest {
         cluster.start(1);
 
         assertThat(failed.exitCode()).isEqualTo(INVALID_CONFIGURATION);
-        assertThat(failed.output())
-                .contains("belongs to a cluster named 'test', but millrace.cluster.name is 'other'");
+        assertThat(failed.output()).contains("belongs to a cluster named 'test', but millrace.cluster.name is 'other'");
     }
 
     @Test

@@ -1,14 +1,12 @@
 package io.millrace.controller;
 
-import io.millrace.controller.reassignment.ReassignmentDecisions;
-import io.millrace.controller.quorum.QuorumPlanner;
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.config.BrokerConfiguration;
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerCommand;
-import io.millrace.controller.api.ControllerResult.Submit;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerResult.Respond;
+import io.millrace.controller.api.ControllerResult.Submit;
+import io.millrace.controller.config.BrokerConfiguration;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
@@ -16,9 +14,11 @@ import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.controller.placement.Placement;
 import io.millrace.controller.placement.ClusterReassignmentPlanner;
+import io.millrace.controller.placement.Placement;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.controller.quorum.QuorumPlanner;
+import io.millrace.controller.reassignment.ReassignmentDecisions;
 import io.millrace.protocol.TopicName;
 import java.util.List;
 import java.util.Map;
@@ -134,7 +134,8 @@ final class ControllerDecisions {
         if (request.name().length() > TopicName.NEW_LENGTH_MAX) {
             return new Respond(new ControllerReply.InvalidTopicName(
                     request.name(),
-                    "the name has " + request.name().length() + " characters; a new topic's name may have at most " + TopicName.NEW_LENGTH_MAX));
+                    "the name has " + request.name().length() + " characters; a new topic's name may have at most "
+                            + TopicName.NEW_LENGTH_MAX));
         }
         NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
         int defaultFactor = assignment.isEmpty()
@@ -161,10 +162,10 @@ final class ControllerDecisions {
                 new TreeMap<>(request.settings())));
     }
 
-    private static Optional<ControllerReply> validateReplicationFactor(int replicationFactor, NavigableSet<Integer> candidates) {
+    private static Optional<ControllerReply> validateReplicationFactor(
+            int replicationFactor, NavigableSet<Integer> candidates) {
         if (replicationFactor >= 0 && candidates.isEmpty()) {
-            return Optional.of(
-                    new ControllerReply.Unavailable("all registered brokers are unreachable or draining"));
+            return Optional.of(new ControllerReply.Unavailable("all registered brokers are unreachable or draining"));
         }
         return replicationFactor < 0 || replicationFactor > candidates.size()
                 ? Optional.of(new ControllerReply.InvalidReplicationFactor(replicationFactor, candidates.size()))
@@ -207,11 +208,13 @@ final class ControllerDecisions {
         }
         int added = partitions - topic.partitionCount();
         if (added < 0 && !request.assignment().isEmpty()) {
-            return new Respond(
-                    new ControllerReply.InvalidAssignment("an assignment applies only to new partitions, which start at " + topic.partitionCount() + "; reassign existing partitions instead"));
+            return new Respond(new ControllerReply.InvalidAssignment(
+                    "an assignment applies only to new partitions, which start at " + topic.partitionCount()
+                            + "; reassign existing partitions instead"));
         }
         if (added < 0) {
-            return new Respond(new ControllerReply.InvalidRequest("topic " + topic.name() + " has " + topic.partitionCount() + " partitions and cannot be reduced to " + partitions));
+            return new Respond(new ControllerReply.InvalidRequest("topic " + topic.name() + " has "
+                    + topic.partitionCount() + " partitions and cannot be reduced to " + partitions));
         }
         int replicationFactor = topic.targetReplicationFactor();
         int fewest = added == 0 ? topic.replicasMin() : Math.min(topic.replicasMin(), replicationFactor);
@@ -223,7 +226,8 @@ final class ControllerDecisions {
         boolean isRetry = added == 0 && ManualAssignmentValidator.matchesLastPartitions(assignment, topic);
         Optional<String> problem = assignment.isEmpty() || isRetry
                 ? Optional.empty()
-                : ManualAssignmentValidator.validate(assignment, topic.partitionCount(), added, replicationFactor, metadata, live);
+                : ManualAssignmentValidator.validate(
+                        assignment, topic.partitionCount(), added, replicationFactor, metadata, live);
         if (problem.isPresent()) {
             return new Respond(new ControllerReply.InvalidAssignment(problem.get()));
         }
@@ -241,7 +245,9 @@ final class ControllerDecisions {
                 settings,
                 added == 0
                         ? List.of()
-                        : assignment.isEmpty() ? place(metadata, live, weights.get(), added, replicationFactor) : assignment));
+                        : assignment.isEmpty()
+                                ? place(metadata, live, weights.get(), added, replicationFactor)
+                                : assignment));
     }
 
     private static ControllerResult deleteTopic(ControllerCommand.DeleteTopic request, ClusterMetadata metadata) {
@@ -277,7 +283,10 @@ final class ControllerDecisions {
             if (request.registeredBefore()) {
                 // This directory was replaced by a newer one, so it lacks votes and entries that this broker id has
                 // acknowledged since. An empty directory is safe, because its replicas start without a vote.
-                return new Respond(new ControllerReply.InvalidRequest("broker " + broker.brokerId() + " is registered with data directory " + registered.get().directoryId() + " but started with an older one, " + broker.directoryId() + "; restore the registered directory or start with an empty one"));
+                return new Respond(new ControllerReply.InvalidRequest("broker " + broker.brokerId()
+                        + " is registered with data directory "
+                        + registered.get().directoryId() + " but started with an older one, " + broker.directoryId()
+                        + "; restore the registered directory or start with an empty one"));
             }
         }
         if (registered.equals(Optional.of(broker))) {
@@ -290,7 +299,8 @@ final class ControllerDecisions {
                 broker));
     }
 
-    private ControllerResult alterBrokerSettings(ControllerCommand.AlterBrokerSettings request, ClusterMetadata metadata) {
+    private ControllerResult alterBrokerSettings(
+            ControllerCommand.AlterBrokerSettings request, ClusterMetadata metadata) {
         OptionalInt broker = request.brokerId();
         if (broker.isPresent() && metadata.broker(broker.getAsInt()).isEmpty()) {
             return new Respond(new ControllerReply.UnknownBroker(broker.getAsInt()));
@@ -324,7 +334,8 @@ final class ControllerDecisions {
                 .sorted()
                 .filter(configuration::isControllerSetting)
                 .findFirst()
-                .map(name -> name + " is a controller setting, and any broker can become the controller; set it for all brokers");
+                .map(name -> name
+                        + " is a controller setting, and any broker can become the controller; set it for all brokers");
     }
 
     /** Handles completion reports. They are sent repeatedly, so most are already applied. */

@@ -1,6 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.api.ControllerCommand;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
@@ -9,6 +8,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.cluster.typed.ClusterSingleton;
 import akka.cluster.typed.ClusterSingletonSettings;
 import akka.cluster.typed.SingletonActor;
+import io.millrace.controller.api.ControllerCommand;
 import java.time.Duration;
 
 /**

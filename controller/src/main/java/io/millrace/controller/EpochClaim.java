@@ -1,15 +1,15 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.controller.quorum.MetadataView;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.quorum.ProposalOutcome;
 import java.time.Clock;
 import java.time.Instant;
 import java.util.Optional;

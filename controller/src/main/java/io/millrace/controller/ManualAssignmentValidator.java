@@ -32,7 +32,11 @@ final class ManualAssignmentValidator {
             ClusterMetadata metadata,
             LiveBrokers live) {
         if (assignment.size() != count) {
-            return Optional.of("the assignment lists " + assignment.size() + (assignment.size() == 1 ? " partition, " : " partitions, ") + (count == 0 ? "but none is being added" : "but the new partitions are " + first + " to " + (first + count - 1)));
+            return Optional.of("the assignment lists " + assignment.size()
+                    + (assignment.size() == 1 ? " partition, " : " partitions, ")
+                    + (count == 0
+                            ? "but none is being added"
+                            : "but the new partitions are " + first + " to " + (first + count - 1)));
         }
         return metadata.validateAssignment(first, assignment, replicationFactor).or(() -> IntStream.range(0, count)
                 .mapToObj(i -> validateAvailability(first + i, assignment.get(i), metadata, live))
@@ -51,7 +55,8 @@ final class ManualAssignmentValidator {
         long reachable = brokers.stream().filter(live::contains).count();
         return reachable > brokers.size() / 2
                 ? Optional.empty()
-                : Optional.of("partition " + partition + " could not elect a leader: only " + reachable + " of brokers " + brokers + " can be reached");
+                : Optional.of("partition " + partition + " could not elect a leader: only " + reachable + " of brokers "
+                        + brokers + " can be reached");
     }
 
     /** Returns whether the topic's last partitions were created with exactly this assignment. */

@@ -1,9 +1,9 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.controller.quorum.MetadataReplica;
 import akka.actor.typed.ActorRef;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.ProposalOutcome;
 import java.util.function.Consumer;
 
 /**

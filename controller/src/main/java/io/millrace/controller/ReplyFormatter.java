@@ -1,8 +1,8 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.controller.api.DecisionLog;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.DecisionLog;
+import io.millrace.controller.quorum.ProposalOutcome;
 
 /**
  * Formats replies as short summaries for the log and for operators. It omits bulky data such as partition assignments.
@@ -49,13 +49,15 @@ final class ReplyFormatter {
         } else if (reply instanceof ControllerReply.VoterChangeRefused r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
-            return "cannot transfer leadership of " + r.topic() + "-" + r.partition() + " to broker " + r.brokerId() + ": " + r.why().text();
+            return "cannot transfer leadership of " + r.topic() + "-" + r.partition() + " to broker " + r.brokerId()
+                    + ": " + r.why().text();
         } else if (reply instanceof ControllerReply.InvalidTopicName r) {
             return "the name '" + r.name() + "' " + r.problem();
         } else if (reply instanceof ControllerReply.InvalidPartitions r) {
             return "invalid partition count " + r.partitions() + "; the limit is " + r.limit();
         } else if (reply instanceof ControllerReply.InvalidReplicationFactor r) {
-            return "invalid replication factor " + r.replicationFactor() + "; " + r.brokers() + " brokers are available";
+            return "invalid replication factor " + r.replicationFactor() + "; " + r.brokers()
+                    + " brokers are available";
         } else if (reply instanceof ControllerReply.InvalidTopicSettings r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.InvalidAssignment r) {
@@ -69,7 +71,8 @@ final class ReplyFormatter {
         } else if (reply instanceof ControllerReply.UnknownTopic r) {
             return "unknown topic " + r.name();
         } else if (reply instanceof ControllerReply.UnknownPartition r) {
-            return "unknown partition " + r.topic() + "-" + r.partition() + "; the topic has " + r.partitions() + " partitions";
+            return "unknown partition " + r.topic() + "-" + r.partition() + "; the topic has " + r.partitions()
+                    + " partitions";
         } else if (reply instanceof ControllerReply.UnknownBroker r) {
             return "unknown broker " + r.brokerId();
         } else if (reply instanceof ControllerReply.WrongCluster r) {

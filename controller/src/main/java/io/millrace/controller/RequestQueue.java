@@ -1,10 +1,10 @@
 package io.millrace.controller;
 
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.config.ControllerSettings;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -68,8 +68,8 @@ final class RequestQueue {
         }
         Entry entry = new Entry(ids.getAsLong(), request);
         waiting.add(entry);
-        long timeoutMillis = Math.min(
-                request.timeoutMillis(), settings.requestTimeoutMax().toMillis());
+        long timeoutMillis =
+                Math.min(request.timeoutMillis(), settings.requestTimeoutMax().toMillis());
         timers.startSingleTimer(new Expired(entry.id()), Duration.ofMillis(Math.max(1, timeoutMillis)));
         return true;
     }

@@ -4,10 +4,10 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.sim.ObservableStateMachine;
 import io.millrace.partition.sim.SimulatedBrokers;
 import io.millrace.partition.sim.SimulatedGroup;
 import io.millrace.partition.sim.SimulationFailure;
-import io.millrace.partition.sim.ObservableStateMachine;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -95,7 +95,9 @@ public final class ClusterSimulation {
                 GroupName name = new GroupName(topic.name(), topic.id(), partition);
                 if (!groups.containsKey(name)) {
                     SimulatedGroup group = brokers.bootstrap(
-                            topic.name() + "-" + partition, topic.bootstrapReplicas(partition), ObservableStateMachine::ofPartition);
+                            topic.name() + "-" + partition,
+                            topic.bootstrapReplicas(partition),
+                            ObservableStateMachine::ofPartition);
                     groups.put(name, group);
                     group.startClients();
                 }
@@ -189,7 +191,8 @@ public final class ClusterSimulation {
         brokers.runUntil(
                 () -> "rest: " + convergenceProblems(),
                 CONVERGENCE_MILLIS_MAX,
-                () -> brokers.eventCount() % CHECK_INTERVAL_EVENTS == 0 && convergenceProblems().isEmpty());
+                () -> brokers.eventCount() % CHECK_INTERVAL_EVENTS == 0
+                        && convergenceProblems().isEmpty());
         for (SimulatedGroup group : activeGroups()) {
             if (group != metadataGroup) {
                 writeTo(group);

@@ -36,7 +36,8 @@ class ClusterSimulationTest {
         }
         double seconds = (System.nanoTime() - startNanos) / 1e9;
         System.out.printf(
-                "%d seeds, %d events, %.1f h of virtual time, %d commands (%d from superseded controllers), " + "%d leadership transfers, %d voter changes, %d requests acknowledged, %.1f s%n",
+                "%d seeds, %d events, %.1f h of virtual time, %d commands (%d from superseded controllers), "
+                        + "%d leadership transfers, %d voter changes, %d requests acknowledged, %.1f s%n",
                 SEEDS, events, virtualHours, commands, stale, leaderTransfers, voterChanges, acknowledged, seconds);
         assertThat(commands).isGreaterThan(20 * SEEDS);
         assertThat(stale).isPositive();

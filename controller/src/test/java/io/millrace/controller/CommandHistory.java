@@ -1,20 +1,20 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.MetadataStateMachine;
-import io.millrace.controller.quorum.MetadataCodec;
-import io.millrace.controller.quorum.CommitTracker;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.CommitTracker;
+import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.controller.quorum.MetadataStateMachine;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.sim.ObservableStateMachine;
 import io.millrace.partition.sim.Property;
 import io.millrace.partition.sim.SimulatedBrokers;
 import io.millrace.partition.sim.SimulatedGroup;
-import io.millrace.partition.sim.ObservableStateMachine;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;

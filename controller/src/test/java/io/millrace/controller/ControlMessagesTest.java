@@ -1,11 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.controller.quorum.MetadataCodec;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
-import io.millrace.partition.serialization.NamedCborSerializer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -13,6 +7,8 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.Adapter;
 import akka.serialization.Serialization;
 import akka.serialization.SerializationExtension;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.PartitionLoad;
@@ -24,10 +20,14 @@ import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.PlannedReassignment;
-import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.controller.placement.ReplicaBalancer;
+import io.millrace.controller.quorum.MetadataCodec;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.NamedCborSerializer;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -127,7 +127,10 @@ class ControlMessagesTest {
                                 new TreeMap<>(Map.of(
                                         0,
                                         new Reassignment(
-                                                List.of(1), Optional.of(List.of(2)), ReassignmentCause.BROKER_LOST, 8)))),
+                                                List.of(1),
+                                                Optional.of(List.of(2)),
+                                                ReassignmentCause.BROKER_LOST,
+                                                8)))),
                         9),
                 new ControllerReply.TopicDeleted("orders", 7, 9),
                 new ControllerReply.BrokerRegistered("c", 9),
@@ -141,7 +144,7 @@ class ControlMessagesTest {
                                 List.of(1),
                                 List.of(2),
                                 ReassignmentCause.DRAIN,
-                                "broker 1 is drained")),
+                                "broker 1 is draining")),
                         new TreeMap<>(Map.of(1, new ReplicaBalancer.Share(1, 1, 9, 99, 2))),
                         new TreeMap<>(Map.of(1, new ReplicaBalancer.Share(0, 0, 0, 0, 0))),
                         9),

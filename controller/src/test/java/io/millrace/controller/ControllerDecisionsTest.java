@@ -1,10 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.broker;
 import static io.millrace.controller.Samples.cluster;
@@ -13,7 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.balance.SimulatedLeaders;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
@@ -81,8 +81,8 @@ class ControllerDecisionsTest {
 
     @Test
     void minInSyncAboveTheReplicationFactorIsRejected() {
-        ControllerReply rejection =
-                new ControllerReply.InvalidTopicSettings("min.insync.replicas is 2, which exceeds the replication factor of 1");
+        ControllerReply rejection = new ControllerReply.InvalidTopicSettings(
+                "min.insync.replicas is 2, which exceeds the replication factor of 1");
         assertThat(replyOf(createWith(Map.of("min.insync.replicas", "2")))).isEqualTo(rejection);
         assertThat(replyOf(alter(Map.of("min.insync.replicas", "2"), List.of(), 0)))
                 .isEqualTo(rejection);
@@ -100,8 +100,7 @@ class ControllerDecisionsTest {
         assertThat(configure(given, OptionalInt.of(2), Map.of("c", "3"), List.of("a", "never")))
                 .isEqualTo(new ControllerResult.Submit(new MetadataCommand.SetBrokerSettings(
                         1, OptionalInt.of(2), new TreeMap<>(Map.of("b", "2", "c", "3")))));
-        var unchanged =
-                (ControllerResult.Respond) configure(given, OptionalInt.of(2), Map.of("a", "1"), List.of("c"));
+        var unchanged = (ControllerResult.Respond) configure(given, OptionalInt.of(2), Map.of("a", "1"), List.of("c"));
         assertThat(unchanged.reply()).isEqualTo(new ControllerReply.Changed(0, given.appliedIndex()));
     }
 
@@ -124,9 +123,9 @@ class ControllerDecisionsTest {
     void controllerSettingsCanOnlyBeSetForAllBrokers() {
         ClusterMetadata metadata = cluster(1, 2);
         assertThat(replyOf(configure(metadata, OptionalInt.of(2), Map.of("of-controller", "1"), List.of())))
-                .isEqualTo(
-                        new ControllerReply.InvalidBrokerSettings(
-                                "of-controller is a controller setting, and any broker can become the controller; " + "set it for all brokers"));
+                .isEqualTo(new ControllerReply.InvalidBrokerSettings(
+                        "of-controller is a controller setting, and any broker can become the controller; "
+                                + "set it for all brokers"));
         assertThat(configure(metadata, OptionalInt.empty(), Map.of("of-controller", "1"), List.of()))
                 .isInstanceOf(ControllerResult.Submit.class);
     }
@@ -178,8 +177,8 @@ class ControllerDecisionsTest {
     @Test
     void newPartitionsGoToLessLoadedBrokers() {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 3, 1);
-        Supplier<ReplicaWeights> firstIsBusy = () ->
-                ReplicaWeights.of(cluster.balancerInput(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 50_000_000 : 0));
+        Supplier<ReplicaWeights> firstIsBusy = () -> ReplicaWeights.of(
+                cluster.balancerInput(id -> cluster.leaders.getOrDefault(id, 0) == 1 ? 50_000_000 : 0));
 
         var created = (ControllerResult.Submit) decisions.decide(
                 new ControllerCommand.CreateTopic("t", 2, 1, List.of(), Map.of(), 1, REPLY_TO),
@@ -439,7 +438,8 @@ class ControllerDecisionsTest {
     private ControllerResult create(
             ClusterMetadata metadata, LiveBrokers live, String name, int partitions, int replicationFactor) {
         return decisions.decide(
-                new ControllerCommand.CreateTopic(name, partitions, replicationFactor, List.of(), Map.of(), 1, REPLY_TO),
+                new ControllerCommand.CreateTopic(
+                        name, partitions, replicationFactor, List.of(), Map.of(), 1, REPLY_TO),
                 metadata,
                 live,
                 () -> ReplicaWeights.UNIFORM);

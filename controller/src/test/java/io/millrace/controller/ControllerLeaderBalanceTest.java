@@ -1,12 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.controller.quorum.MetadataView;
-import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.controller.liveness.BrokerLiveness;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.assertj.core.api.Assertions.within;
@@ -16,18 +9,25 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
-import io.millrace.partition.replica.api.PartitionCommand.TransferLeadership;
-import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionCommand.TransferLeadership;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.TransferFailure;
 import java.time.Clock;
 import java.time.Duration;
@@ -214,10 +214,12 @@ class ControllerLeaderBalanceTest {
                 .extracting(ControllerReply.Decision::request, ControllerReply.Decision::outcome)
                 .containsExactlyInAnyOrder(
                         tuple(
-                                "transfer leadership of orders-1 from broker 1 to broker 2: " + "broker 1 is at 150% of the mean load, broker 2 at 0% (preferred leader)",
+                                "transfer leadership of orders-1 from broker 1 to broker 2: "
+                                        + "broker 1 is at 150% of the mean load, broker 2 at 0% (preferred leader)",
                                 "done"),
                         tuple(
-                                "transfer leadership of orders-4 from broker 3 to broker 2: " + "broker 3 is at 150% of the mean load, broker 2 at 50% (preferred leader)",
+                                "transfer leadership of orders-4 from broker 3 to broker 2: "
+                                        + "broker 3 is at 150% of the mean load, broker 2 at 50% (preferred leader)",
                                 "broker 2: it cannot be reached")));
 
         advance(Duration.ofMillis(1));
@@ -346,8 +348,9 @@ class ControllerLeaderBalanceTest {
         controller.tell(new ControllerCommand.RebalanceLeaders(true, replies.getRef()));
         ControllerReply.LeadersPlanned plan = replies.expectMessageClass(ControllerReply.LeadersPlanned.class);
         assertThat(plan.moves()).hasSize(2).allMatch(move -> move.to() == 2);
-        assertThat(plan.carriedAfter()).containsOnlyKeys(1, 2, 3).allSatisfy((broker, relativeLoad) -> assertThat(relativeLoad)
-                .isCloseTo(1, within(1e-9)));
+        assertThat(plan.carriedAfter())
+                .containsOnlyKeys(1, 2, 3)
+                .allSatisfy((broker, relativeLoad) -> assertThat(relativeLoad).isCloseTo(1, within(1e-9)));
         replicas.expectNoMessage(Duration.ZERO);
 
         controller.tell(new ControllerCommand.RebalanceLeaders(false, replies.getRef()));

@@ -1,12 +1,10 @@
 package io.millrace.controller;
 
-import io.millrace.controller.reassignment.ReplicaBalanceManager;
-import io.millrace.controller.reassignment.AutoReassignments;
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.liveness.BrokerDowntimeTracker;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.BrokerDowntimeTracker;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -15,6 +13,8 @@ import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.controller.reassignment.AutoReassignments;
+import io.millrace.controller.reassignment.ReplicaBalanceManager;
 import io.millrace.partition.raft.membership.ReassigningGroup;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -113,7 +113,8 @@ final class ControllerSimulation {
                 defaults.decisionsKept(),
                 defaults.cycle(),
                 defaults.leaderBalance(),
-                new ControllerSettings.ReassignmentSettings(Duration.ofSeconds(1), 3, Duration.ofSeconds(30), false, 3));
+                new ControllerSettings.ReassignmentSettings(
+                        Duration.ofSeconds(1), 3, Duration.ofSeconds(30), false, 3));
     }
 
     ClusterMetadata metadata() {
@@ -165,7 +166,8 @@ final class ControllerSimulation {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 List<Integer> bootstrapReplicas = topic.bootstrapReplicas(partition);
                 groups.computeIfAbsent(
-                        new GroupId(topic.name(), topic.id(), partition), id -> new ReassigningGroup(bootstrapReplicas));
+                        new GroupId(topic.name(), topic.id(), partition),
+                        id -> new ReassigningGroup(bootstrapReplicas));
             }
         }
         groups.keySet().removeIf(id -> applied.next()
@@ -218,10 +220,12 @@ final class ControllerSimulation {
                 .topic(id.topic())
                 .filter(topic -> topic.id() == id.topicId())
                 .flatMap(topic -> topic.reassignment(id.partition()));
-        known.ifPresent(reassignment -> reassignment.target().ifPresent(target -> group.setTarget(target, reassignment.index())));
+        known.ifPresent(reassignment ->
+                reassignment.target().ifPresent(target -> group.setTarget(target, reassignment.index())));
         OptionalLong done = group.completedRequest();
         if (done.isPresent()
-                && known.filter(reassignment -> reassignment.target().isPresent() && reassignment.index() == done.getAsLong())
+                && known.filter(reassignment ->
+                                reassignment.target().isPresent() && reassignment.index() == done.getAsLong())
                         .isPresent()
                 && random.nextInt(3) == 0) {
             request(new ControllerCommand.CompleteReassignments(
@@ -272,8 +276,8 @@ final class ControllerSimulation {
         if (!mayDecide(controller, metadata)) {
             return;
         }
-        NavigableSet<Integer> lost =
-                controller.downtime.downForAtLeast(SETTINGS.reassignments().replacementDelay().toMillis());
+        NavigableSet<Integer> lost = controller.downtime.downForAtLeast(
+                SETTINGS.reassignments().replacementDelay().toMillis());
         AutoReassignments.next(metadata, live(), lost, SETTINGS.reassignments(), controller.balance)
                 .ifPresent(step -> propose(controller, step.command()));
     }

@@ -1,12 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.controller.quorum.MetadataView;
-import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.controller.liveness.BrokerLiveness;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -17,8 +10,15 @@ import akka.cluster.typed.Cluster;
 import akka.cluster.typed.Join;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import java.time.Clock;
 import java.time.Duration;

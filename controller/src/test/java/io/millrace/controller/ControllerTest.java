@@ -1,13 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.controller.quorum.MetadataView;
-import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.controller.liveness.BrokerLiveness;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.config.BrokerConfiguration;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import static io.millrace.controller.Samples.broker;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -16,15 +8,23 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
+import io.millrace.controller.config.BrokerConfiguration;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.Applied;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataView;
+import io.millrace.controller.quorum.ProposalOutcome;
 import io.millrace.partition.raft.routing.ReplicaMessage;
 import java.time.Clock;
 import java.time.Duration;
@@ -283,7 +283,8 @@ class ControllerTest {
         controller.tell(new ControllerCommand.DeleteTopic("orders", 0, 10_000, replies.getRef()));
         commit(nextProposal());
 
-        assertThat(replies.expectMessageClass(ControllerReply.TopicDeleted.class).name())
+        assertThat(replies.expectMessageClass(ControllerReply.TopicDeleted.class)
+                        .name())
                 .isEqualTo("orders");
         assertThat(committed.topics()).isEmpty();
     }
@@ -357,8 +358,8 @@ class ControllerTest {
     }
 
     private void growOrders() {
-        controller.tell(
-                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), 3, List.of(), 10_000, replies.getRef()));
+        controller.tell(new ControllerCommand.AlterTopic(
+                "orders", Map.of(), List.of(), 3, List.of(), 10_000, replies.getRef()));
     }
 
     @Test
@@ -525,7 +526,7 @@ class ControllerTest {
         advanceSeconds(3);
         metadata.expectNoMessage();
         assertThat(describe().decisions())
-                .anySatisfy(decision -> assertThat(decision.request()).contains("broker 2 is drained"));
+                .anySatisfy(decision -> assertThat(decision.request()).contains("broker 2 is draining"));
     }
 
     @Test
@@ -541,7 +542,8 @@ class ControllerTest {
         advanceSeconds(1);
         metadata.expectNoMessage();
 
-        settings = SETTINGS.withReassignments(new ControllerSettings.ReassignmentSettings(SECOND, 3, Duration.ofSeconds(10), false, 3));
+        settings = SETTINGS.withReassignments(
+                new ControllerSettings.ReassignmentSettings(SECOND, 3, Duration.ofSeconds(10), false, 3));
         advanceSeconds(1);
         assertThat(reassignmentsOf(nextProposal()).partitions()).hasSize(1);
     }
@@ -561,7 +563,8 @@ class ControllerTest {
         commit(nextClaim());
         MetadataReplica.Propose again = nextProposal();
         assertThat(again.command().epoch()).isEqualTo(2);
-        assertThat(reassignmentsOf(again).partitions()).isEqualTo(reassignmentsOf(lost).partitions());
+        assertThat(reassignmentsOf(again).partitions())
+                .isEqualTo(reassignmentsOf(lost).partitions());
         KIT.stop(next);
     }
 

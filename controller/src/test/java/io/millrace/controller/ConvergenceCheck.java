@@ -24,7 +24,9 @@ final class ConvergenceCheck {
     static List<String> problems(ClusterMetadata metadata, LiveBrokers live, Groups groups) {
         List<String> all = new ArrayList<>();
         NavigableSet<String> blocked = new TreeSet<>();
-        ClusterReassignmentPlanner.plan(metadata, live.ids(), Set.of(), Set.of()).blocked().forEach(one -> blocked.add(one.partition()));
+        ClusterReassignmentPlanner.plan(metadata, live.ids(), Set.of(), Set.of())
+                .blocked()
+                .forEach(one -> blocked.add(one.partition()));
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 String name = topic.name() + "-" + partition;

@@ -1,10 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.cluster;
 import static io.millrace.controller.Samples.live;
@@ -12,6 +7,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
@@ -34,12 +34,13 @@ class ManualAssignmentValidatorTest {
     private LiveBrokers live = live(1, 2, 3, 4);
 
     private ControllerResult create(int partitions, int replicationFactor, List<List<Integer>> assignment) {
-        return decide(
-                new ControllerCommand.CreateTopic("orders", partitions, replicationFactor, assignment, Map.of(), 1, REPLY_TO));
+        return decide(new ControllerCommand.CreateTopic(
+                "orders", partitions, replicationFactor, assignment, Map.of(), 1, REPLY_TO));
     }
 
     private ControllerResult grow(int partitions, List<List<Integer>> assignment) {
-        return decide(new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), partitions, assignment, 1, REPLY_TO));
+        return decide(
+                new ControllerCommand.AlterTopic("orders", Map.of(), List.of(), partitions, assignment, 1, REPLY_TO));
     }
 
     private ControllerResult decide(ControllerCommand.Request request) {
@@ -113,7 +114,8 @@ class ManualAssignmentValidatorTest {
 
         MetadataCommand growth = command(grow(3, assignment));
 
-        assertThat(growth).isEqualTo(new MetadataCommand.AlterTopic(1, "orders", before.id(), new TreeMap<>(), assignment));
+        assertThat(growth)
+                .isEqualTo(new MetadataCommand.AlterTopic(1, "orders", before.id(), new TreeMap<>(), assignment));
         metadata = apply(metadata, growth);
         assertThat(((ControllerResult.Respond) grow(3, assignment)).reply())
                 .as("a retry after a lost response")
@@ -127,7 +129,8 @@ class ManualAssignmentValidatorTest {
     void assignmentAppliesOnlyToNewPartitions() {
         metadata = apply(metadata, Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(1, 2))));
         assertThat(problem(grow(1, List.of(List.of(3, 1)))))
-                .isEqualTo("an assignment applies only to new partitions, which start at 2; " + "reassign existing partitions instead");
+                .isEqualTo("an assignment applies only to new partitions, which start at 2; "
+                        + "reassign existing partitions instead");
         assertThat(problem(grow(5, List.of(List.of(3, 1)))))
                 .isEqualTo("the assignment lists 1 partition, but the new partitions are 2 to 4");
     }

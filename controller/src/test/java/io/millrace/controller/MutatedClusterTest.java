@@ -1,12 +1,12 @@
 package io.millrace.controller;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.sim.MutatedSources;
 import io.millrace.partition.sim.MutatedSources.Patch;
 import java.io.IOException;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 

@@ -1,8 +1,8 @@
 package io.millrace.controller;
 
-import io.millrace.controller.api.ControllerReply;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
+import io.millrace.controller.api.ControllerReply;
 
 /** A reply address that no test reads. */
 final class NoReplies {

@@ -1,9 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.reassignment.ReassignmentDecisions;
-import io.millrace.controller.reassignment.AutoReassignments;
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.api.ControllerResult;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
@@ -13,6 +9,10 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.liveness.LiveBrokers;
+import io.millrace.controller.reassignment.AutoReassignments;
+import io.millrace.controller.reassignment.ReassignmentDecisions;
 
 /** Architecture rules. Decision logic uses no actors, threads, clocks or I/O, so that it is deterministic. */
 @AnalyzeClasses(packages = "io.millrace.controller", importOptions = ImportOption.DoNotIncludeTests.class)

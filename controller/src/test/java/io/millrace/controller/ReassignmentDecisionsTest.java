@@ -1,10 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.cluster;
 import static io.millrace.controller.Samples.live;
@@ -12,15 +7,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerResult.Respond;
 import io.millrace.controller.api.ControllerResult.Submit;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataCommand.PartitionTarget;
 import io.millrace.controller.metadata.ReassignmentCause;
-import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.ReplicaWeights;
 import java.util.Collections;
 import java.util.List;
@@ -108,7 +108,8 @@ class ReassignmentDecisionsTest {
                 metadata,
                 new MetadataCommand.AlterTopic(
                         1, "orders", 6, new TreeMap<>(Map.of("min.insync.replicas", "2")), List.of()));
-        assertThat(replyOf(reassign(withMinInSync, true, to("orders", 0, 1, 2)))).isInstanceOf(ControllerReply.MovePlan.class);
+        assertThat(replyOf(reassign(withMinInSync, true, to("orders", 0, 1, 2))))
+                .isInstanceOf(ControllerReply.MovePlan.class);
         assertThat(problem(reassign(withMinInSync, true, to("orders", 0, 1))))
                 .isEqualTo("orders-0: min.insync.replicas is 2, which exceeds the replication factor of 1");
     }
@@ -162,9 +163,10 @@ class ReassignmentDecisionsTest {
                 .as("a majority can reassign away from a lost broker")
                 .isInstanceOf(Submit.class);
         assertThat(problem(decisions.decide(request, metadata, live(1, 4), () -> ReplicaWeights.UNIFORM)))
-                .isEqualTo(
-                        "orders-0 cannot be reassigned because a majority of its brokers [1, 2, 3] is unreachable; " + "start them first");
-        ClusterMetadata reassigning = apply(metadata, ((Submit) reassign(metadata, false, to("orders", 0, 1, 4))).command());
+                .isEqualTo("orders-0 cannot be reassigned because a majority of its brokers [1, 2, 3] is unreachable; "
+                        + "start them first");
+        ClusterMetadata reassigning =
+                apply(metadata, ((Submit) reassign(metadata, false, to("orders", 0, 1, 4))).command());
         assertThat(decisions.decide(
                         new ControllerCommand.ReassignPartitions(List.of(to("orders", 0)), false, false, 1, REPLY_TO),
                         reassigning,
@@ -185,12 +187,14 @@ class ReassignmentDecisionsTest {
         assertThat(reassign(balancing, false, to("orders", 0, 4, 2, 3))).isInstanceOf(Submit.class);
 
         assertThat(problem(reassign(reassigning(ReassignmentCause.DRAIN, 1, 2, 4), false, to("orders", 0, 4, 2, 3))))
-                .startsWith("orders-0 is already being reassigned to 1,2,4 because a broker is draining; " + "cancel that reassignment first");
+                .startsWith("orders-0 is already being reassigned to 1,2,4 because a broker is draining; "
+                        + "cancel that reassignment first");
 
         ClusterMetadata requested = reassigning(ReassignmentCause.REQUESTED, 1, 2, 4);
         assertThat(((ControllerReply.MovePlan) replyOf(drain(requested, ALL, 4, true))).moves())
                 .singleElement()
-                .hasToString("orders-0 from 1,2,4 to 1,2,3: broker 4 is drained, which overrides a requested reassignment");
+                .hasToString(
+                        "orders-0 from 1,2,4 to 1,2,3: broker 4 is draining, which overrides a requested reassignment");
     }
 
     /** Returns metadata in which partition 0 of orders is being reassigned to these brokers. */
@@ -216,7 +220,8 @@ class ReassignmentDecisionsTest {
         ClusterMetadata reassigning =
                 apply(metadata, ((Submit) reassign(metadata, false, to("orders", 0, 1, 2, 4))).command());
         assertThat(problem(reassign(reassigning, false, to("orders", 0, 4, 2, 3))))
-                .isEqualTo("orders-0 is already being reassigned to 1,2,4; " + "cancel that reassignment first, or replace it (--replace)");
+                .isEqualTo("orders-0 is already being reassigned to 1,2,4; "
+                        + "cancel that reassignment first, or replace it (--replace)");
         Submit other = (Submit) reassign(reassigning, true, false, to("orders", 0, 4, 2, 3));
         assertThat(((ControllerReply.MovePlan) other.plan().orElseThrow()).moves())
                 .singleElement()
@@ -288,15 +293,16 @@ class ReassignmentDecisionsTest {
         assertThat(submit.plan().orElseThrow().moves())
                 .extracting(PlannedReassignment::toString)
                 .containsExactly(
-                        "orders-0 from 1,2,3 to 1,2,4: broker 3 is drained",
-                        "orders-1 from 2,3,1 to 2,4,1: broker 3 is drained");
+                        "orders-0 from 1,2,3 to 1,2,4: broker 3 is draining",
+                        "orders-1 from 2,3,1 to 2,4,1: broker 3 is draining");
         assertThat(drain(metadata, ALL, 3, true)).isInstanceOf(Respond.class);
     }
 
     @Test
     void drainThatWouldLeaveTooFewBrokersIsRejected() {
         assertThat(problem(drain(metadata, live(1, 2, 3), 3, false)))
-                .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: " + "3 replicas are needed, but no broker can replace broker 3");
+                .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: "
+                        + "3 replicas are needed, but no broker can replace broker 3");
         ClusterMetadata one = apply(metadata, new MetadataCommand.SetBrokerState(1, 4, BrokerState.DRAINING));
         assertThat(problem(drain(one, ALL, 3, true))).contains("cannot be drained");
     }
@@ -321,7 +327,10 @@ class ReassignmentDecisionsTest {
         ClusterMetadata many =
                 apply(metadata, Samples.createTopic(1, "pairs", 2, Collections.nCopies(60, List.of(3, 1))));
         assertThat(problem(drain(many, live(1, 3), 3, false)))
-                .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: " + "3 replicas are needed, but no broker can replace broker 3; " + "pairs-0, pairs-1, pairs-2 and 57 more: " + "2 replicas are needed, but no broker can replace broker 3");
+                .isEqualTo("broker 3 cannot be drained: orders-0, orders-1: "
+                        + "3 replicas are needed, but no broker can replace broker 3; "
+                        + "pairs-0, pairs-1, pairs-2 and 57 more: "
+                        + "2 replicas are needed, but no broker can replace broker 3");
     }
 
     @Test

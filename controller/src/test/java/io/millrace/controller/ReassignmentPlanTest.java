@@ -1,9 +1,5 @@
 package io.millrace.controller;
 
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.cluster;
 import static io.millrace.controller.Samples.live;
@@ -11,11 +7,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import akka.actor.typed.ActorRef;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LoadReport;
 import io.millrace.controller.balance.PartitionLoad;
-import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.TopicLoad;
+import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
@@ -49,10 +49,11 @@ class ReassignmentPlanTest {
 
     private ReplicaWeights weights() {
         TopicLoad orders = new TopicLoad(
-                metadata.topic("orders").orElseThrow().id(), List.of(new PartitionLoad(0, SIZE_BYTES, 0, BYTES_IN_PER_SECOND, 0, 0)));
+                metadata.topic("orders").orElseThrow().id(),
+                List.of(new PartitionLoad(0, SIZE_BYTES, 0, BYTES_IN_PER_SECOND, 0, 0)));
         LoadReport report = new LoadReport(new BrokerLoad(1, false, List.of(orders)), 0);
-        return ReplicaWeights.of(
-                new BalancerInput(metadata, new TreeSet<>(Set.of(1, 2, 3)), Set.of(), new TreeMap<>(Map.of(1, report)), 0));
+        return ReplicaWeights.of(new BalancerInput(
+                metadata, new TreeSet<>(Set.of(1, 2, 3)), Set.of(), new TreeMap<>(Map.of(1, report)), 0));
     }
 
     private static ControllerCommand.SetBrokerState drain(int broker) {

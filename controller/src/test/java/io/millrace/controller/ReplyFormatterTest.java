@@ -1,9 +1,9 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.ProposalOutcome;
-import io.millrace.controller.api.ControllerReply;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.quorum.ProposalOutcome;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -26,8 +26,8 @@ class ReplyFormatterTest {
 
     @Test
     void formatsTypicalReplies() {
-        assertThat(ReplyFormatter.format(new ControllerReply.Refused("broker 4 is drained")))
-                .isEqualTo("refused: broker 4 is drained");
+        assertThat(ReplyFormatter.format(new ControllerReply.Refused("broker 4 is draining")))
+                .isEqualTo("refused: broker 4 is draining");
         assertThat(ReplyFormatter.format(new ControllerReply.ProducerIdsAllocated(9_000, 1_000, 9)))
                 .isEqualTo("ids 9000 to 9999");
         assertThat(ReplyFormatter.format(new ControllerReply.UnknownPartition("orders", 9, 3)))

@@ -1,8 +1,8 @@
 package io.millrace.controller;
 
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.config.BrokerConfiguration;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;

@@ -1,17 +1,17 @@
 package io.millrace.controller;
 
-import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.PartitionLoad;
 import io.millrace.controller.balance.TopicLoad;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.partition.sim.SimulatedBrokers;
 import io.millrace.partition.sim.SimulatedGroup;
 import java.util.ArrayList;
@@ -228,7 +228,8 @@ final class SimulatedBroker implements SimulatedBrokers.BrokerProcess {
             long number = proposal.getKey();
             Optional<CommandHistory.Outcome> outcome =
                     cluster.commands().outcomeOf(number).filter(known -> known.index() <= metadata.appliedIndex());
-            outcome.ifPresent(known -> brokers.send(id, proposal.getValue(), broker -> broker.onOutcome(number, known)));
+            outcome.ifPresent(
+                    known -> brokers.send(id, proposal.getValue(), broker -> broker.onOutcome(number, known)));
             return outcome.isPresent();
         });
     }
@@ -260,15 +261,15 @@ final class SimulatedBroker implements SimulatedBrokers.BrokerProcess {
     private void reconcileReplicas() {
         cluster.groups().forEach((name, replica) -> {
             Optional<TopicMetadata> topic = name.topicIn(metadata);
-            boolean isHere =
-                    topic.filter(known -> known.hasReplicaOn(id, name.partition())).isPresent();
+            boolean isHere = topic.filter(known -> known.hasReplicaOn(id, name.partition()))
+                    .isPresent();
             if (isHere && isRegistered()) {
                 if (!replica.isRunBy(id)) {
                     replica.run(id);
                 }
                 topic.flatMap(known -> known.reassignment(name.partition()))
-                        .ifPresent(
-                                reassignment -> sendTarget(replica, reassignment, topic.orElseThrow().targetReplicas(name.partition())));
+                        .ifPresent(reassignment -> sendTarget(
+                                replica, reassignment, topic.orElseThrow().targetReplicas(name.partition())));
             } else if (!isHere && name.topicId() <= metadata.appliedIndex() && replica.isOnDiskOf(id)) {
                 replica.delete(id);
             }
@@ -324,7 +325,8 @@ final class SimulatedBroker implements SimulatedBrokers.BrokerProcess {
                 .flatMap(topic -> topic.reassignment(name.partition()))
                 .filter(reassignment -> reassignment.target().isPresent()
                         && replica.settledOn(id)
-                                .equals(Optional.of(Set.copyOf(reassignment.target().get()))))
+                                .equals(Optional.of(
+                                        Set.copyOf(reassignment.target().get()))))
                 .ifPresent(reassignment -> done.add(new MetadataCommand.PartitionReassigned(
                         name.topic(), name.topicId(), name.partition(), reassignment.index()))));
         reportedReassignments.addAll(done);
@@ -340,8 +342,8 @@ final class SimulatedBroker implements SimulatedBrokers.BrokerProcess {
                 .filter(done -> metadata.topic(done.topic())
                         .filter(topic -> topic.id() == done.topicId())
                         .flatMap(topic -> topic.reassignment(done.partition()))
-                        .filter(reassignment ->
-                                reassignment.index() > done.index() && reassignment.target().isPresent())
+                        .filter(reassignment -> reassignment.index() > done.index()
+                                && reassignment.target().isPresent())
                         .isPresent())
                 .toList();
         superseded.forEach(reportedReassignments::remove);

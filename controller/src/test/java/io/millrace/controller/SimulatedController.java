@@ -1,23 +1,23 @@
 package io.millrace.controller;
 
-import io.millrace.controller.reassignment.ReplicaBalanceManager;
-import io.millrace.controller.reassignment.AutoReassignments;
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.liveness.BrokerDowntimeTracker;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.balance.BalanceHistory;
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderBalancer;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.LoadReport;
-import io.millrace.controller.balance.BalancerInput;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.BrokerDowntimeTracker;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.MetadataResult;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.controller.reassignment.AutoReassignments;
+import io.millrace.controller.reassignment.ReplicaBalanceManager;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -71,8 +71,8 @@ final class SimulatedController {
 
     /** @param incarnation distinguishes it from other controllers on the same broker */
     SimulatedController(SimulatedBroker broker, long incarnation, int quorumSize) {
-        this.settings = ControllerSettings.DEFAULT.withReassignments(
-                new ControllerSettings.ReassignmentSettings(Duration.ofMillis(500), 3, Duration.ofSeconds(8), false, quorumSize));
+        this.settings = ControllerSettings.DEFAULT.withReassignments(new ControllerSettings.ReassignmentSettings(
+                Duration.ofMillis(500), 3, Duration.ofSeconds(8), false, quorumSize));
         this.decisions = new ControllerDecisions(100, () -> Samples.TOPIC_UUID, Samples.configuration(() -> settings));
         this.balance = new ReplicaBalanceManager(settings::reassignments);
         this.broker = broker;
@@ -111,7 +111,8 @@ final class SimulatedController {
 
     private void runActive(ClusterMetadata metadata, long now) {
         LiveBrokers live = broker.live();
-        boolean isCheckTime = now - lastCheckMillis >= settings.reassignments().checkInterval().toMillis();
+        boolean isCheckTime = now - lastCheckMillis
+                >= settings.reassignments().checkInterval().toMillis();
         if (isCheckTime) {
             lastCheckMillis = now;
             downtime.update(metadata.knownBrokers(), live.ids(), now);
@@ -133,8 +134,8 @@ final class SimulatedController {
                 propose(submit.command());
             }
         } else if (isCheckTime) {
-            Set<Integer> lost =
-                    downtime.downForAtLeast(settings.reassignments().replacementDelay().toMillis());
+            Set<Integer> lost = downtime.downForAtLeast(
+                    settings.reassignments().replacementDelay().toMillis());
             AutoReassignments.next(metadata, live, lost, settings.reassignments(), balance)
                     .ifPresent(step -> propose(step.command()));
         }

@@ -26,7 +26,8 @@ public record FlushPolicy(When when, long intervalMillis) {
 
     public FlushPolicy {
         if (intervalMillis < 0 || (when == When.INTERVAL) != (intervalMillis > 0)) {
-            throw new IllegalArgumentException("invalid interval for flush policy " + when + ": " + intervalMillis + " ms");
+            throw new IllegalArgumentException(
+                    "invalid interval for flush policy " + when + ": " + intervalMillis + " ms");
         }
     }
 

@@ -32,14 +32,16 @@ public final class TopicName {
             return Optional.of("a topic name must not be empty");
         }
         if (name.length() > LENGTH_MAX) {
-            return Optional.of("a topic name must have at most " + LENGTH_MAX + " characters, but has " + name.length());
+            return Optional.of(
+                    "a topic name must have at most " + LENGTH_MAX + " characters, but has " + name.length());
         }
         if (name.equals(".") || name.equals("..")) {
             return Optional.of("a topic must not be named '.' or '..'");
         }
         for (int i = 0; i < name.length(); i++) {
             if (!isAllowed(name.charAt(i))) {
-                return Optional.of("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has " + describeCodePoint(name.codePointAt(i)) + " at index " + i);
+                return Optional.of("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has "
+                        + describeCodePoint(name.codePointAt(i)) + " at index " + i);
             }
         }
         return Optional.empty();

@@ -37,11 +37,14 @@ class IdentifiersTest {
         assertThat(TopicName.validationError("")).contains("a topic name must not be empty");
         assertThat(TopicName.validationError("..")).contains("a topic must not be named '.' or '..'");
         assertThat(TopicName.validationError("a/b"))
-                .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has '/' at index 1");
+                .contains(
+                        "a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has '/' at index 1");
         assertThat(TopicName.validationError("a\u001bb"))
-                .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has U+001B at index 1");
+                .contains(
+                        "a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has U+001B at index 1");
         assertThat(TopicName.validationError("\uD83D\uDE00"))
-                .contains("a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has U+1F600 at index 0");
+                .contains(
+                        "a topic name may contain only ASCII letters, digits, '.', '_' and '-', but has U+1F600 at index 0");
     }
 
     @Test

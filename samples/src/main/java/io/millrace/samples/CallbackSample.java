@@ -27,15 +27,16 @@ public final class CallbackSample {
             for (int i = 0; i < RECORDS; i++) {
                 Bytes value = Bytes.utf8("measurement " + i);
                 // The callback runs on one of the client's threads. Keep it short and never block in it.
-                producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("sensor-" + i % 100), value), (metadata, exception) -> {
-                    if (exception == null) {
-                        written.incrementAndGet();
-                        bytes.addAndGet(value.size());
-                    } else {
-                        failed.incrementAndGet();
-                        System.err.println("send failed: " + exception.getMessage());
-                    }
-                });
+                producer.send(
+                        ProducerRecord.of(TOPIC, Bytes.utf8("sensor-" + i % 100), value), (metadata, exception) -> {
+                            if (exception == null) {
+                                written.incrementAndGet();
+                                bytes.addAndGet(value.size());
+                            } else {
+                                failed.incrementAndGet();
+                                System.err.println("send failed: " + exception.getMessage());
+                            }
+                        });
             }
             producer.flush(); // waits for all records, as closing the producer also does
         }

@@ -35,7 +35,8 @@ public final class HighThroughputSample {
             for (int i = 0; i < RECORDS; i++) {
                 String value = "{\"id\":" + i + ",\"state\":\"on its way\",\"lines\":[\"mill\",\"race\",\"wheel\"]}";
                 producer.send(
-                        ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), Bytes.utf8(value)), (metadata, exception) -> {
+                        ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), Bytes.utf8(value)),
+                        (metadata, exception) -> {
                             if (exception != null) {
                                 System.err.println("send failed: " + exception.getMessage());
                             }

@@ -23,7 +23,8 @@ public final class PartitionersSample {
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, PARTITIONS);
         try (Producer producer = client.newProducer()) {
-            int explicit = producer.sendSync(record("anything").withPartition(3)).partition();
+            int explicit =
+                    producer.sendSync(record("anything").withPartition(3)).partition();
             System.out.println("explicit partition: " + explicit);
             Sample.require(explicit == 3, "a record goes to its explicit partition");
 

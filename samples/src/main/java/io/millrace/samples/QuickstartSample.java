@@ -47,7 +47,9 @@ public final class QuickstartSample {
                 String text = value == null ? "null" : value.toUtf8();
                 System.out.println(record.offset() + ": " + text);
                 long index = record.offset() - first;
-                Sample.require(index >= RECORDS || text.equals("value-" + index), "the records read match the records written");
+                Sample.require(
+                        index >= RECORDS || text.equals("value-" + index),
+                        "the records read match the records written");
             }
             next = fetched.nextOffset();
         }

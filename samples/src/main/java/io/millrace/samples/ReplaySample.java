@@ -51,6 +51,7 @@ public final class ReplaySample {
         }
         System.out.println(replayed.size() + " records since " + since + ", the first at offset "
                 + replayed.get(0).offset());
-        Sample.require(replayed.get(0).timestampMillis() == since.toEpochMilli(), "the replay starts at the requested time");
+        Sample.require(
+                replayed.get(0).timestampMillis() == since.toEpochMilli(), "the replay starts at the requested time");
     }
 }

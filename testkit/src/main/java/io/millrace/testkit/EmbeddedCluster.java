@@ -108,7 +108,8 @@ public final class EmbeddedCluster implements AutoCloseable {
      */
     public static EmbeddedCluster start(int brokers, Map<String, String> overrides) {
         if (brokers < 1 || brokers > BROKERS_MAX || brokers % 2 == 0) {
-            throw new IllegalArgumentException("brokers is " + brokers + ", but an embedded cluster must have 1, 3 or 5");
+            throw new IllegalArgumentException(
+                    "brokers is " + brokers + ", but an embedded cluster must have 1, 3 or 5");
         }
         EmbeddedCluster cluster = new EmbeddedCluster(temporaryDirectory());
         try {
@@ -217,7 +218,8 @@ public final class EmbeddedCluster implements AutoCloseable {
             TreeSet<String> conflict = new TreeSet<>(managed.keySet());
             conflict.retainAll(overrides.keySet());
             if (!conflict.isEmpty()) {
-                throw new IllegalArgumentException("cannot override " + conflict + ": the embedded cluster manages these settings");
+                throw new IllegalArgumentException(
+                        "cannot override " + conflict + ": the embedded cluster manages these settings");
             }
             Map<String, String> all = new HashMap<>(overrides);
             all.putAll(managed);
@@ -237,7 +239,8 @@ public final class EmbeddedCluster implements AutoCloseable {
         for (Map.Entry<Integer, Broker> entry : running.entrySet()) {
             Broker broker = entry.getValue();
             CompletableFuture<Void> ready = broker.whenReady().toCompletableFuture();
-            CompletableFuture<Broker.Termination> ended = broker.whenTerminated().toCompletableFuture();
+            CompletableFuture<Broker.Termination> ended =
+                    broker.whenTerminated().toCompletableFuture();
             try {
                 var unused = CompletableFuture.anyOf(ready, ended)
                         .get(deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS);
@@ -246,7 +249,8 @@ public final class EmbeddedCluster implements AutoCloseable {
                 throw new IllegalStateException("interrupted while waiting for the cluster to start", e);
             } catch (ExecutionException | TimeoutException e) {
                 throw new IllegalStateException(
-                        "broker " + entry.getKey() + " did not become ready; unmet conditions: " + broker.readiness().missing(),
+                        "broker " + entry.getKey() + " did not become ready; unmet conditions: "
+                                + broker.readiness().missing(),
                         e);
             }
             if (ended.isDone()) {
@@ -262,7 +266,8 @@ public final class EmbeddedCluster implements AutoCloseable {
     private BrokerSettings settingsOf(int brokerId) {
         @Nullable BrokerSettings found = settings.get(brokerId);
         if (found == null) {
-            throw new IllegalArgumentException("unknown broker " + brokerId + "; the cluster has brokers " + settings.keySet());
+            throw new IllegalArgumentException(
+                    "unknown broker " + brokerId + "; the cluster has brokers " + settings.keySet());
         }
         return found;
     }

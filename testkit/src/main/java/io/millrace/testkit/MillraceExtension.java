@@ -67,7 +67,8 @@ public final class MillraceExtension implements BeforeAllCallback, AfterAllCallb
      * @throws NullPointerException if no test of the class is running
      */
     public synchronized EmbeddedCluster cluster() {
-        return Objects.requireNonNull(cluster, "the embedded cluster is only available while the tests of the class are running");
+        return Objects.requireNonNull(
+                cluster, "the embedded cluster is only available while the tests of the class are running");
     }
 
     @Override

@@ -1,6 +1,5 @@
 package io.millrace.testkit;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -20,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -94,7 +94,10 @@ class ConsumingTest {
             client.admin().createTopic("orders", 1, 3);
             for (int written = 1; written <= 20; written++) {
                 producer.sendSync(ProducerRecord.of("orders", Bytes.utf8("x")));
-                assertThat(client.reader("orders", 0).fetch(0, linearizable).join().records())
+                assertThat(client.reader("orders", 0)
+                                .fetch(0, linearizable)
+                                .join()
+                                .records())
                         .hasSize(written);
             }
         }

@@ -94,9 +94,9 @@ class EmbeddedClusterTest {
 
             assertThat(producer.sendBatch(List.of(now, inMicros, now), BatchMode.ATOMIC)
                             .join())
-                    .extracting(result -> ((SendResult.Failed) result).exception().errorCode())
-                    .containsExactly(
-                            ErrorCode.BATCH_ABORTED, ErrorCode.INVALID_REQUEST, ErrorCode.BATCH_ABORTED);
+                    .extracting(
+                            result -> ((SendResult.Failed) result).exception().errorCode())
+                    .containsExactly(ErrorCode.BATCH_ABORTED, ErrorCode.INVALID_REQUEST, ErrorCode.BATCH_ABORTED);
             assertThat(offsets(written(producer.sendBatch(List.of(now, now), BatchMode.ATOMIC))))
                     .containsExactly(3L, 4L);
         }

@@ -1,6 +1,5 @@
 package io.millrace.testkit;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -30,6 +29,7 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests group consumers with worker threads against real brokers. */
@@ -61,8 +61,8 @@ class GroupConsumingTest {
     }
 
     private Member join(MillraceClient client) {
-        Consumer consumer = client.newConsumer(
-                ConsumerSettings.DEFAULT.withGroup(GroupSettings.of("workers").withAutoCommitInterval(Duration.ofMillis(100))));
+        Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(
+                GroupSettings.of("workers").withAutoCommitInterval(Duration.ofMillis(100))));
         consumer.subscribe(List.of(TOPIC));
         return new Member(
                 consumer,

@@ -1,6 +1,5 @@
 package io.millrace.testkit;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -33,6 +32,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests automatic and manual leader balancing, and replica reassignment, on a real cluster. */
@@ -211,7 +211,8 @@ class LeaderBalanceTest {
             toOne.put(new TopicPartition("narrow", partition), List.of(1));
         }
         var unused = client.admin().reassignPartitions(toOne, false);
-        ReplicaRebalancePlan plan = awaitPlan(client, current -> current.reassignments().size() == 4);
+        ReplicaRebalancePlan plan =
+                awaitPlan(client, current -> current.reassignments().size() == 4);
         assertThat(plan.reassignments()).allMatch(move -> move.from().contains(1));
         assertThat(plan.recommended()).isTrue();
 
@@ -240,7 +241,8 @@ class LeaderBalanceTest {
                 LeaderRebalancePlan::toString);
     }
 
-    private static void assertTransferFails(MillraceClient client, String topic, int partition, int broker, ErrorCode reason) {
+    private static void assertTransferFails(
+            MillraceClient client, String topic, int partition, int broker, ErrorCode reason) {
         assertThatThrownBy(() -> client.admin().transferLeader(topic, partition, broker))
                 .isInstanceOfSatisfying(
                         MillraceException.class, e -> assertThat(e.errorCode()).isEqualTo(reason));

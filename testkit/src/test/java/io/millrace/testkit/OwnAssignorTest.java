@@ -2,8 +2,8 @@ package io.millrace.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.coordinator.group.assign.Assignor;
 import io.millrace.broker.coordinator.group.assign.AssignmentSpec;
+import io.millrace.broker.coordinator.group.assign.Assignor;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;
@@ -36,7 +36,8 @@ public class OwnAssignorTest {
 
         @Override
         public Map<String, Set<PartitionKey>> assign(AssignmentSpec sharing) {
-            AssignmentSpec.Member first = Collections.min(sharing.members(), Comparator.comparing(AssignmentSpec.Member::rack));
+            AssignmentSpec.Member first =
+                    Collections.min(sharing.members(), Comparator.comparing(AssignmentSpec.Member::rack));
             return sharing.members().stream()
                     .collect(Collectors.toMap(
                             AssignmentSpec.Member::id,

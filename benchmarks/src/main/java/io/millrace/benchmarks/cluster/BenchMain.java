@@ -32,13 +32,20 @@ import picocli.CommandLine.Parameters;
         description = {
             "Benchmarks Millrace, Kafka and NATS side by side on this machine.",
             "",
-            "Starts three servers and one client process per system, runs the same workload on each system" + " in turn, and prints medians, ranges and ratios. Requires Linux, because it reads /proc." + " 'bin/bench micro' runs the microbenchmarks."
+            "Starts three servers and one client process per system, runs the same workload on each system"
+                    + " in turn, and prints medians, ranges and ratios. Requires Linux, because it reads /proc."
+                    + " 'bin/bench micro' runs the microbenchmarks."
         },
         footer = {
             "",
-            "Systems: millrace, millrace-unflushed (flush.policy=os), kafka (default flush), kafka-flushed" + " (flush.messages=1), nats (if nats-server is installed), nats-flushed (sync_interval: always;" + " requires nats-server 2.10 or later).",
-            "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 100B-1p, 100B-12p (throughput), latency" + " (1,000 records/s), batch (single records compared with one batch).",
-            "Scenarios of 'reads': read-1p, read-12p (a whole topic, warm and cold), fan-out (20 consumers)," + " delivery (end-to-end latency at 1,000 records/s), rebalance (members join and leave;" + " not for NATS).",
+            "Systems: millrace, millrace-unflushed (flush.policy=os), kafka (default flush), kafka-flushed"
+                    + " (flush.messages=1), nats (if nats-server is installed), nats-flushed (sync_interval: always;"
+                    + " requires nats-server 2.10 or later).",
+            "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 100B-1p, 100B-12p (throughput), latency"
+                    + " (1,000 records/s), batch (single records compared with one batch).",
+            "Scenarios of 'reads': read-1p, read-12p (a whole topic, warm and cold), fan-out (20 consumers),"
+                    + " delivery (end-to-end latency at 1,000 records/s), rebalance (members join and leave;"
+                    + " not for NATS).",
             "",
             "Examples:",
             "  bin/bench --quick",
@@ -73,8 +80,8 @@ final class BenchMain implements Callable<Integer> {
             names = "--systems",
             split = ",",
             paramLabel = "NAME",
-            description =
-                    "The systems to measure. Ratios compare the first to each of the others. Default: all for" + " 'writes'; those with default flushing for 'reads'.")
+            description = "The systems to measure. Ratios compare the first to each of the others. Default: all for"
+                    + " 'writes'; those with default flushing for 'reads'.")
     private List<SystemUnderTest> systems = List.of();
 
     @Option(
@@ -87,27 +94,35 @@ final class BenchMain implements Callable<Integer> {
     @Option(names = "--runs", paramLabel = "N", description = "Number of repetitions. Default: 3.")
     private int runs = 3;
 
-    @Option(names = "--seconds", paramLabel = "N", description = "Duration of each measurement in seconds. Default: 15.")
+    @Option(
+            names = "--seconds",
+            paramLabel = "N",
+            description = "Duration of each measurement in seconds. Default: 15.")
     private int seconds = 15;
 
-    @Option(names = "--warm-up", paramLabel = "N", description = "Warm-up before each measurement in seconds. Default: 5.")
+    @Option(
+            names = "--warm-up",
+            paramLabel = "N",
+            description = "Warm-up before each measurement in seconds. Default: 5.")
     private int warmUpSeconds = 5;
 
     @Option(
             names = "--first-warm-up",
             paramLabel = "N",
-            description =
-                    "Initial warm-up in seconds for each system and record size, on all servers. It is four times" + " as long for scenarios at 1,000 records/s. Default: 60.")
+            description = "Initial warm-up in seconds for each system and record size, on all servers. It is four times"
+                    + " as long for scenarios at 1,000 records/s. Default: 60.")
     private int firstWarmUpSeconds = 60;
 
     @Option(
             names = "--megabytes",
             paramLabel = "N",
-            description =
-                    "Megabytes of values to write and then read. Each topic has three replicas. Default: 1000.")
+            description = "Megabytes of values to write and then read. Each topic has three replicas. Default: 1000.")
     private int megabytes = 1_000;
 
-    @Option(names = "--quick", description = "A smoke test: one run of 5 s per scenario with a short warm-up. The numbers are not meaningful.")
+    @Option(
+            names = "--quick",
+            description =
+                    "A smoke test: one run of 5 s per scenario with a short warm-up. The numbers are not meaningful.")
     private boolean quick;
 
     @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+39. Default: 9692.")
@@ -161,7 +176,8 @@ final class BenchMain implements Callable<Integer> {
                 return value;
             }
         }
-        throw new CommandLine.TypeConversionException("'" + label + "' is not one of " + String.join(", ", Stream.of(values).map(Object::toString).toList()));
+        throw new CommandLine.TypeConversionException("'" + label + "' is not one of "
+                + String.join(", ", Stream.of(values).map(Object::toString).toList()));
     }
 
     @Override
@@ -256,7 +272,8 @@ final class BenchMain implements Callable<Integer> {
                 return;
             }
             if (System.nanoTime() > deadline) {
-                throw new IllegalStateException(system + " is not ready after " + READY_TIMEOUT.toSeconds() + " s: " + problem);
+                throw new IllegalStateException(
+                        system + " is not ready after " + READY_TIMEOUT.toSeconds() + " s: " + problem);
             }
         }
     }
@@ -306,7 +323,8 @@ final class BenchMain implements Callable<Integer> {
      * large batches.
      */
     private void warmUp(List<SystemUnderTest> measured) throws Exception {
-        for (Scenario scenario : List.of(Scenario.KIB_12P, Scenario.SMALL_12P, Scenario.LATENCY, Scenario.READ_12P, Scenario.DELIVERY)) {
+        for (Scenario scenario :
+                List.of(Scenario.KIB_12P, Scenario.SMALL_12P, Scenario.LATENCY, Scenario.READ_12P, Scenario.DELIVERY)) {
             for (SystemUnderTest system : measured) {
                 if (scenarios.stream().noneMatch(scenario::warmsUp)) {
                     continue;
@@ -314,7 +332,14 @@ final class BenchMain implements Callable<Integer> {
                 int total = firstWarmUpSeconds * (scenario.kind.isPaced() ? PACED_WARM_UP_FACTOR : 1);
                 log("warming up %s: %s, %d s", system, scenario, total);
                 for (int remaining = total; remaining > 0 && !stopping; remaining -= WARM_UP_ROUND_SECONDS) {
-                    run(task(system, scenario, PARTITIONS_TO_WARM_UP, Math.min(remaining, WARM_UP_ROUND_SECONDS), 1), system);
+                    run(
+                            task(
+                                    system,
+                                    scenario,
+                                    PARTITIONS_TO_WARM_UP,
+                                    Math.min(remaining, WARM_UP_ROUND_SECONDS),
+                                    1),
+                            system);
                 }
             }
         }
@@ -324,8 +349,9 @@ final class BenchMain implements Callable<Integer> {
         int count = 0;
         long total = runs
                 * scenarios.stream()
-                        .mapToLong(scenario ->
-                                measured.stream().filter(scenario.kind::supports).count())
+                        .mapToLong(scenario -> measured.stream()
+                                .filter(scenario.kind::supports)
+                                .count())
                         .sum();
         List<SystemUnderTest> order = new ArrayList<>(measured);
         for (int repetition = 0; repetition < runs; repetition++) {
@@ -337,7 +363,8 @@ final class BenchMain implements Callable<Integer> {
                     if (!scenario.kind.supports(system)) {
                         continue;
                     }
-                    TaskResult result = run(task(system, scenario, scenario.partitions, warmUpSeconds, seconds), system);
+                    TaskResult result =
+                            run(task(system, scenario, scenario.partitions, warmUpSeconds, seconds), system);
                     results.add(new Measurement(repetition, scenario, system, result));
                     log(
                             "%d/%d  run %d  %-9s %-18s %s",
@@ -437,7 +464,8 @@ final class BenchMain implements Callable<Integer> {
         StringBuilder text = new StringBuilder();
         text.append(String.format(
                 Locale.ROOT,
-                "%s: %d processors, %s, %s, Java %s; load average %s before, %s after;" + " disk fsync throughput %d MB/s before, %d after%n",
+                "%s: %d processors, %s, %s, Java %s; load average %s before, %s after;"
+                        + " disk fsync throughput %d MB/s before, %d after%n",
                 machine.date(),
                 machine.processors(),
                 machine.memory(),

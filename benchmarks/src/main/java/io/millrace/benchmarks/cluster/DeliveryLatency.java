@@ -65,7 +65,8 @@ final class DeliveryLatency implements LoadGenerator.Listener {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
         while (handled < end) {
             if (System.nanoTime() > deadline) {
-                throw new IllegalStateException("timed out after " + handled + " of " + end + " records were processed");
+                throw new IllegalStateException(
+                        "timed out after " + handled + " of " + end + " records were processed");
             }
             TimeUnit.SECONDS.timedWait(this, 1);
         }

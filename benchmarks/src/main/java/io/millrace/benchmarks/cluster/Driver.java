@@ -70,7 +70,8 @@ final class Driver {
     }
 
     private LoadGenerator.Result load(Task task, int rate, boolean linger, ResourceMeter meter) throws Exception {
-        LoadGenerator load = new LoadGenerator(rate, Duration.ofSeconds(task.warmUpSeconds()), Duration.ofSeconds(task.seconds()));
+        LoadGenerator load =
+                new LoadGenerator(rate, Duration.ofSeconds(task.warmUpSeconds()), Duration.ofSeconds(task.seconds()));
         try (LoadClient.Sender sender =
                 client.sender(task.topic(), task.partitions(), Payloads.random(task.recordBytes()), linger)) {
             LoadGenerator.Result result = load.run(sender, meter);

@@ -134,7 +134,8 @@ final class KafkaLoadClient implements LoadClient {
                 ConsumerConfig.AUTO_OFFSET_RESET_CONFIG,
                 "earliest"));
         consumer.subscribe(List.of(topic));
-        return new PollingThread(consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.partition())));
+        return new PollingThread(
+                consumer, wait -> consumer.poll(wait).forEach(record -> handler.accept(record.partition())));
     }
 
     /**

@@ -95,7 +95,8 @@ final class ReadScenarios {
                 }));
             }
             if (!remaining.await(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-                throw new IllegalStateException("timed out after " + TIMEOUT_SECONDS + " s before all records were read");
+                throw new IllegalStateException(
+                        "timed out after " + TIMEOUT_SECONDS + " s before all records were read");
             }
             listener.onMeasurementEnd();
             return (System.nanoTime() - startNanos) / 1e9;
@@ -132,7 +133,8 @@ final class ReadScenarios {
 
     TaskResult delivery() throws Exception {
         int rate = Driver.PACED_PER_SECOND;
-        LoadGenerator load = new LoadGenerator(rate, Duration.ofSeconds(task.warmUpSeconds()), Duration.ofSeconds(task.seconds()));
+        LoadGenerator load =
+                new LoadGenerator(rate, Duration.ofSeconds(task.warmUpSeconds()), Duration.ofSeconds(task.seconds()));
         ResourceMeter meter = new ResourceMeter(task);
         long warmUp = (long) task.warmUpSeconds() * rate;
         DeliveryLatency deliveries = new DeliveryLatency(warmUp, warmUp + (long) task.seconds() * rate, meter);

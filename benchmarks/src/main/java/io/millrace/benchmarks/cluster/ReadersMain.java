@@ -72,7 +72,8 @@ public final class ReadersMain implements Callable<Integer> {
             while (read < records) {
                 int polled = consumer.poll(POLL_TIMEOUT).size();
                 if (polled == 0) {
-                    throw new IllegalStateException("no records arrived for " + POLL_TIMEOUT.toSeconds() + " s after " + read + " records");
+                    throw new IllegalStateException(
+                            "no records arrived for " + POLL_TIMEOUT.toSeconds() + " s after " + read + " records");
                 }
                 read += polled;
             }

@@ -1,9 +1,9 @@
 package io.millrace.benchmarks.micro;
 
-import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.storage.FileStorage;
 import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;

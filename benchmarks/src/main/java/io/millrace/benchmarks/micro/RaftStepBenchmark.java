@@ -1,17 +1,17 @@
 package io.millrace.benchmarks.micro;
 
+import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.TermHistory;
 import java.util.List;
@@ -49,13 +49,7 @@ public class RaftStepBenchmark {
     private static RaftCore core(NodeId self) {
         Configuration initial = Configuration.bootstrap(Membership.ofVoters(new TreeSet<>(List.of(ONE, TWO, THREE))));
         return new RaftCore(
-                self,
-                initial,
-                RaftSettings.DEFAULT,
-                HardState.INITIAL,
-                TermHistory.empty(),
-                new Random(1),
-                NOW_MILLIS);
+                self, initial, RaftSettings.DEFAULT, HardState.INITIAL, TermHistory.empty(), new Random(1), NOW_MILLIS);
     }
 
     /** Elects member 1, and makes member 2 its follower. Both have the leader's first entry. */
@@ -94,7 +88,8 @@ public class RaftStepBenchmark {
             long last = request.previous().index() + request.entries().size();
             leader.step(
                     NOW_MILLIS,
-                    new Input.Sent(replication.to(), replication.term(), replication.firstIndex(), last, PAYLOAD.sizeBytes()));
+                    new Input.Sent(
+                            replication.to(), replication.term(), replication.firstIndex(), last, PAYLOAD.sizeBytes()));
         }
         LogPosition end = leader.status().lastPosition();
         leader.step(NOW_MILLIS, new Input.Durable(leader.logEpoch(), end));

@@ -22,7 +22,8 @@ class ResultsTest {
         add(1, SystemUnderTest.KAFKA, 5);
         add(2, SystemUnderTest.MILLRACE, 90);
         add(2, SystemUnderTest.KAFKA, 30);
-        assertThat(results.ratio(Scenario.KIB_1P, Metric.RECORDS_PER_SECOND, SystemUnderTest.MILLRACE, SystemUnderTest.KAFKA))
+        assertThat(results.ratio(
+                        Scenario.KIB_1P, Metric.RECORDS_PER_SECOND, SystemUnderTest.MILLRACE, SystemUnderTest.KAFKA))
                 .contains(new Spread(2, 2, 3, 3));
         assertThat(results.spread(Scenario.KIB_1P, Metric.RECORDS_PER_SECOND, SystemUnderTest.MILLRACE))
                 .contains(new Spread(90, 10, 100, 3));
@@ -34,7 +35,8 @@ class ResultsTest {
         results.add(new Measurement(0, Scenario.KIB_1P, SystemUnderTest.KAFKA, TaskResult.failed("no")));
         add(1, SystemUnderTest.MILLRACE, 200);
         add(1, SystemUnderTest.KAFKA, 50);
-        assertThat(results.ratio(Scenario.KIB_1P, Metric.RECORDS_PER_SECOND, SystemUnderTest.MILLRACE, SystemUnderTest.KAFKA))
+        assertThat(results.ratio(
+                        Scenario.KIB_1P, Metric.RECORDS_PER_SECOND, SystemUnderTest.MILLRACE, SystemUnderTest.KAFKA))
                 .contains(new Spread(4, 4, 4, 1));
         assertThat(results.spread(Scenario.KIB_1P, Metric.RECORDS_PER_SECOND, SystemUnderTest.NATS))
                 .isEmpty();
@@ -50,7 +52,9 @@ class ResultsTest {
         add(0, SystemUnderTest.MILLRACE, 1_500);
         add(0, SystemUnderTest.KAFKA, 1_000);
         String table = ResultsTable.of(
-                results, List.of(Scenario.KIB_1P), List.of(SystemUnderTest.MILLRACE, SystemUnderTest.KAFKA, SystemUnderTest.NATS));
+                results,
+                List.of(Scenario.KIB_1P),
+                List.of(SystemUnderTest.MILLRACE, SystemUnderTest.KAFKA, SystemUnderTest.NATS));
         List<String> lines =
                 table.lines().map(line -> line.replaceAll(" +", " ")).toList();
         assertThat(lines).hasSize(2 + Scenario.KIB_1P.kind.metrics().size());

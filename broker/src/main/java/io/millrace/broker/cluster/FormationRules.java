@@ -136,7 +136,8 @@ final class FormationRules {
                 return refuse("the seeds belong to different clusters: " + describeWithCluster(first) + ", "
                         + describeWithCluster(peer) + "; list the brokers of one cluster in millrace.cluster.seeds");
             } else if (peer.brokerId() == self.brokerId()) {
-                return refuse("broker id " + self.brokerId() + " is used by another broker, at " + peer.http() + "; set millrace.broker-id to a unique number");
+                return refuse("broker id " + self.brokerId() + " is used by another broker, at " + peer.http()
+                        + "; set millrace.broker-id to a unique number");
             }
         }
         ClusterRecord cluster = newest(bound);

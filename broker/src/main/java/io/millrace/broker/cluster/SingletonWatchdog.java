@@ -59,7 +59,9 @@ public final class SingletonWatchdog {
     public static Behavior<?> of(ActorSystem<?> system, List<String> paths) {
         Cluster cluster = Cluster.get(system);
         return create(
-                () -> isOldest(cluster) ? paths : List.of(), path -> isRunning(system, path), () -> ClusterRemoval.downSelf(system));
+                () -> isOldest(cluster) ? paths : List.of(),
+                path -> isRunning(system, path),
+                () -> ClusterRemoval.downSelf(system));
     }
 
     /**
@@ -109,7 +111,8 @@ public final class SingletonWatchdog {
         return Behaviors.receive(Command.class)
                 .onMessageEquals(Check.NOW, () -> {
                     context.pipeToSelf(
-                            allRunning(expected.get(), isRunning), (all, thrown) -> new Checked(Boolean.TRUE.equals(all)));
+                            allRunning(expected.get(), isRunning),
+                            (all, thrown) -> new Checked(Boolean.TRUE.equals(all)));
                     return Behaviors.same();
                 })
                 .onMessage(Checked.class, checked -> {

@@ -1,13 +1,12 @@
 package io.millrace.broker.config;
 
 import com.typesafe.config.Config;
-
-import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.balance.BalancerSettings;
+import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.TopicDefaults;
+import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.replica.api.PartitionSettings;
 import java.nio.file.Path;

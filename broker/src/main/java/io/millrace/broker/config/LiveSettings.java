@@ -106,7 +106,8 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
                 LOG.info("Dynamic settings changed to {}", now);
             } catch (InvalidSettingsException e) {
                 // They may conflict with this broker's configuration file. Keep the previous settings.
-                LOG.error("Cannot apply the dynamic settings {}; keeping the previous settings: {}", now, e.getMessage());
+                LOG.error(
+                        "Cannot apply the dynamic settings {}; keeping the previous settings: {}", now, e.getMessage());
             }
         }
         state = new State(overrides, settings);
@@ -118,7 +119,9 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
      * because a newer version may have set them.
      */
     private Config withOverrides(DynamicSettings overrides) {
-        return config(overrides.overridesOf(OptionalInt.of(startupSettings.brokerId())), "broker " + startupSettings.brokerId())
+        return config(
+                        overrides.overridesOf(OptionalInt.of(startupSettings.brokerId())),
+                        "broker " + startupSettings.brokerId())
                 .withFallback(config(overrides.overridesOf(OptionalInt.empty()), "all brokers"))
                 .withFallback(startupSettings.akka());
     }
@@ -149,7 +152,8 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     public ControllerSettings controller() {
         BrokerSettings now = get();
         return ControllerSettings.DEFAULT
-                .withCycle(now.leaderBalance().cycleInterval(), now.leaderBalance().balancer())
+                .withCycle(
+                        now.leaderBalance().cycleInterval(), now.leaderBalance().balancer())
                 .withReassignments(now.reassignments());
     }
 
@@ -163,7 +167,8 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
                 .anyMatch(setting -> setting.getKey().equals(name));
         return Optional.of(
                 exists
-                        ? name + " cannot be changed at runtime: set " + key + " in the configuration file, as " + SettingsLoader.variableOf(key) + " or as -D" + key + ", and restart the broker"
+                        ? name + " cannot be changed at runtime: set " + key + " in the configuration file, as "
+                                + SettingsLoader.variableOf(key) + " or as -D" + key + ", and restart the broker"
                         : "unknown broker setting " + name + "; the dynamic settings are " + String.join(", ", LIVE));
     }
 

@@ -3,15 +3,14 @@ package io.millrace.broker.config;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
-
-import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.balance.BalancerSettings;
+import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.metadata.TopicDefaults;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.metadata.TopicSettings.PlainRecordCompression;
+import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.log.cache.CacheBudget;
 import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.protocol.record.Compression;
@@ -86,7 +85,8 @@ final class SettingsReader {
         HostPort httpAddress = hostPort("http");
         BrokerSettings.Http http =
                 new BrokerSettings.Http(httpAddress, advertised("http", httpAddress), !flag("http.read-only"));
-        cluster.seedsDns().ifPresent(dns -> checkDiscoverable(dns, http.advertised().port()));
+        cluster.seedsDns()
+                .ifPresent(dns -> checkDiscoverable(dns, http.advertised().port()));
         checkPortsDiffer(cluster.bind(), clientListener.address(), httpAddress);
         Path dataDir = path("data-dir").orElseGet(() -> {
             problem("data-dir", "is empty");
@@ -213,12 +213,14 @@ final class SettingsReader {
         check(
                 !brokerIdValid || !seeds.isEmpty() || seedsDns.isPresent() || voters.contains(brokerId),
                 "cluster.seeds",
-                "is empty, so broker " + brokerId + " would bootstrap its own cluster, but it is not among the metadata-voters " + voters);
+                "is empty, so broker " + brokerId
+                        + " would bootstrap its own cluster, but it is not among the metadata-voters " + voters);
         HostPort address = hostPort("cluster");
         check(
                 !HostPort.isWildcard(address.host()),
                 "cluster.host",
-                "is " + address.host() + ", which other brokers cannot connect to; use this machine's address here," + " and the wildcard in millrace.cluster.bind-host");
+                "is " + address.host() + ", which other brokers cannot connect to; use this machine's address here,"
+                        + " and the wildcard in millrace.cluster.bind-host");
         String bindHost = host("cluster.bind-host");
         int bindPort = intBetween("cluster.bind-port", 0, 65_535);
         HostPort bind =
@@ -263,7 +265,8 @@ final class SettingsReader {
         check(
                 port == httpPort,
                 "cluster.seeds-dns",
-                "uses port " + port + ", but the advertised millrace.http.port is " + httpPort + "; DNS address records have no port, so all brokers must use the same one");
+                "uses port " + port + ", but the advertised millrace.http.port is " + httpPort
+                        + "; DNS address records have no port, so all brokers must use the same one");
     }
 
     private HostPort advertised(String section, HostPort address) {
@@ -272,7 +275,8 @@ final class SettingsReader {
         check(
                 !HostPort.isWildcard(host),
                 section + (configured.isEmpty() ? ".host" : ".advertised-host"),
-                "is " + host + ", which other machines cannot connect to; set millrace." + section + ".advertised-host to this machine's address");
+                "is " + host + ", which other machines cannot connect to; set millrace." + section
+                        + ".advertised-host to this machine's address");
         int port = intBetween(section + ".advertised-port", 0, 65_535);
         return new HostPort(host, port == 0 ? address.port() : port);
     }
@@ -333,7 +337,8 @@ final class SettingsReader {
         check(
                 ordered,
                 "raft.election-timeout-min",
-                "must be greater than millrace.raft.heartbeat-interval and at most" + " millrace.raft.election-timeout-max");
+                "must be greater than millrace.raft.heartbeat-interval and at most"
+                        + " millrace.raft.election-timeout-max");
         check(
                 append + FRAME_OVERHEAD <= frameBytes,
                 "raft.append-size",

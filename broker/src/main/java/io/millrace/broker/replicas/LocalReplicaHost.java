@@ -5,33 +5,33 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Behavior;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.storage.ClusterIdentity;
-import io.millrace.broker.storage.DataDirectory;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestRouter;
+import io.millrace.broker.storage.ClusterIdentity;
+import io.millrace.broker.storage.DataDirectory;
 import io.millrace.controller.liveness.BrokerLiveness;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.quorum.MetadataStateMachine;
 import io.millrace.controller.quorum.MetadataView;
-import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.hosting.ReplicaSharding;
+import io.millrace.partition.hosting.ReplicaSupervisor;
+import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.replica.PartitionActor;
-import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.runtime.RaftActor;
 import io.millrace.partition.raft.runtime.RaftGroup;
 import io.millrace.partition.raft.runtime.ReplicaContext;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.hosting.ReplicaSharding;
+import io.millrace.partition.replica.PartitionActor;
 import io.millrace.partition.replica.ReplicaSpec;
-import io.millrace.partition.hosting.ReplicaSupervisor;
-import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.protocol.TopicName;
 import java.util.Optional;
 import java.util.Set;
@@ -155,7 +155,9 @@ public final class LocalReplicaHost implements PeerRouter, RequestRouter.LocalRe
                         topicSettings.retentionMillis().orElse(defaults.maxAgeMillis()),
                         topicSettings.retentionBytes().orElse(defaults.maxBytes())),
                 topicSettings.minInSyncReplicas(),
-                topicSettings.deduplication().map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())));
+                topicSettings
+                        .deduplication()
+                        .map(window -> new DedupBounds(window.windowMillis(), window.windowRecords())));
     }
 
     private static int otherReplicaCount(TopicMetadata topic, ReplicaId id) {

@@ -1,9 +1,9 @@
 package io.millrace.broker.replicas;
 
 import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.partition.raft.log.storage.FileStorage;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.FileStorage;
 import io.millrace.partition.raft.routing.ReplicaId;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -70,7 +70,8 @@ final class OrphanedReplicaCleaner {
                 && id.topicId() <= metadata.appliedIndex()
                 && metadata.topic(id.topic())
                         .filter(topic -> topic.id() == id.topicId()
-                                && (!topic.hasPartition(id.partition()) || topic.hasReplicaOn(brokerId, id.partition())))
+                                && (!topic.hasPartition(id.partition())
+                                        || topic.hasReplicaOn(brokerId, id.partition())))
                         .isEmpty();
     }
 

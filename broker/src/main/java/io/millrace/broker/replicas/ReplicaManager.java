@@ -10,16 +10,16 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.routing.LeaderDirectory;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionControl;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -323,7 +323,11 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
     private Behavior<Command> onReport() {
         if (!completedReassignments.isEmpty()) {
             controller.tell(new ControllerCommand.CompleteReassignments(
-                    completedReassignments.values().stream().limit(REPORT_SIZE_MAX).toList(), REPORT_RETRY_DELAY.toMillis(), controllerReplies));
+                    completedReassignments.values().stream()
+                            .limit(REPORT_SIZE_MAX)
+                            .toList(),
+                    REPORT_RETRY_DELAY.toMillis(),
+                    controllerReplies));
             timers.startSingleTimer(Report.INSTANCE, REPORT_RETRY_DELAY);
         }
         return this;
@@ -344,14 +348,14 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
                 },
                 blocking);
         getContext()
-                .pipeToSelf(deleted, (count, thrown) -> thrown == null ? new CleanupCompleted(count) : new CleanupFailed(thrown));
+                .pipeToSelf(
+                        deleted,
+                        (count, thrown) -> thrown == null ? new CleanupCompleted(count) : new CleanupFailed(thrown));
     }
 
     private Behavior<Command> onCleanupCompleted(CleanupCompleted message) {
         if (message.deleted() > 0) {
-            getContext()
-                    .getLog()
-                    .info("Deleted {} orphaned replica directories", message.deleted());
+            getContext().getLog().info("Deleted {} orphaned replica directories", message.deleted());
         }
         cleanupRunning = false;
         sendPending();
@@ -359,9 +363,7 @@ public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Comman
     }
 
     private Behavior<Command> onCleanupFailed(CleanupFailed message) {
-        getContext()
-                .getLog()
-                .warn("Failed to delete some orphaned replica directories", message.cause());
+        getContext().getLog().warn("Failed to delete some orphaned replica directories", message.cause());
         cleanupRunning = false;
         sendPending();
         return this;

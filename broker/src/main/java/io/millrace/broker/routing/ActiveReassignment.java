@@ -14,7 +14,12 @@ import java.util.List;
  * @param blockedReason a human-readable reason why the reassignment is blocked; empty if none is known
  */
 public record ActiveReassignment(
-        String topic, int partition, List<Integer> from, List<Integer> to, ReassignmentCause cause, String blockedReason) {
+        String topic,
+        int partition,
+        List<Integer> from,
+        List<Integer> to,
+        ReassignmentCause cause,
+        String blockedReason) {
     public ActiveReassignment {
         from = List.copyOf(from);
         to = List.copyOf(to);
@@ -46,6 +51,8 @@ public record ActiveReassignment(
                 .isPresent();
         return isLed
                 ? ""
-                : topic.name() + "-" + partition + " has no leader: it cannot be reassigned until a majority of its replicas, on brokers " + topic.replicas(partition) + ", elects one";
+                : topic.name() + "-" + partition
+                        + " has no leader: it cannot be reassigned until a majority of its replicas, on brokers "
+                        + topic.replicas(partition) + ", elects one";
     }
 }

@@ -1,6 +1,5 @@
 package io.millrace.broker.routing;
 
-import io.millrace.partition.serialization.SerialName;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -10,9 +9,10 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.actor.typed.receptionist.Receptionist;
 import akka.actor.typed.receptionist.ServiceKey;
-import io.millrace.partition.serialization.JacksonSerializable;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -258,8 +258,8 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         Set<ActorRef<Command>> others = new HashSet<>(message.directories());
         others.remove(getContext().getSelf());
         peers.keySet().retainAll(others);
-        others.forEach(
-                peer -> peers.computeIfAbsent(peer, added -> new PendingLeaderUpdates(ownClaims.values(), () -> ++lastBatchNumber)));
+        others.forEach(peer -> peers.computeIfAbsent(
+                peer, added -> new PendingLeaderUpdates(ownClaims.values(), () -> ++lastBatchNumber)));
         peers.forEach(this::sendNextBatch);
         return this;
     }

@@ -37,9 +37,10 @@ public final class LeaderWaiter {
             ActorRef<LeaderDirectory.Command> directory,
             Duration timeout,
             CompletableFuture<Boolean> done) {
-        BooleanSupplier led = new AllPartitionsLed(partitions, partition -> view.leaderOf(new PartitionKey(topicId, partition))
-                .map(Leader::readyRef)
-                .isPresent());
+        BooleanSupplier led =
+                new AllPartitionsLed(partitions, partition -> view.leaderOf(new PartitionKey(topicId, partition))
+                        .map(Leader::readyRef)
+                        .isPresent());
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             directory.tell(new LeaderDirectory.Subscribe(
                     context.messageAdapter(LeaderChanged.class, changed -> Check.INSTANCE)));

@@ -19,7 +19,11 @@ public final class PartitionCall {
     private final CompletableFuture<PartitionReply> response = new CompletableFuture<>();
     private volatile boolean cancelled;
 
-    PartitionCall(PartitionTarget target, PartitionRequest request, long deadlineMillis, ActorRef<RequestRouter.Command> router) {
+    PartitionCall(
+            PartitionTarget target,
+            PartitionRequest request,
+            long deadlineMillis,
+            ActorRef<RequestRouter.Command> router) {
         this.target = target;
         this.request = request;
         this.deadlineMillis = deadlineMillis;

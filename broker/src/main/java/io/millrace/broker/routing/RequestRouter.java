@@ -8,10 +8,10 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.api.ApiError;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -136,8 +136,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             LocalReplicas localReplicas,
             IntFunction<Optional<String>> clientAddressOf,
             LongSupplier clockMillis) {
-        return Behaviors.setup(context -> Behaviors.withTimers(
-                timers -> new RequestRouter(context, timers, view, directory, localReplicas, clientAddressOf, clockMillis)));
+        return Behaviors.setup(context -> Behaviors.withTimers(timers ->
+                new RequestRouter(context, timers, view, directory, localReplicas, clientAddressOf, clockMillis)));
     }
 
     private RequestRouter(
@@ -391,7 +391,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         }
     }
 
-    private void send(PartitionQueue partitionQueue, Pending request, ActorRef<PartitionCommand> leader, long nowMillis) {
+    private void send(
+            PartitionQueue partitionQueue, Pending request, ActorRef<PartitionCommand> leader, long nowMillis) {
         request.sentTo = leader;
         partitionQueue.waiting--;
         leader.tell(request.call.request().command(request.id, nowMillis, replies));

@@ -207,7 +207,10 @@ public final class DataDirectory implements AutoCloseable {
         try {
             FileLock lock = tryLock(channel);
             if (lock == null) {
-                throw new StartupException("the data directory " + path.toAbsolutePath() + " is in use by another broker" + pidIn(channel).map(pid -> " (process " + pid + ")").orElse("") + "; stop that broker, or change millrace.data-dir");
+                throw new StartupException("the data directory " + path.toAbsolutePath()
+                        + " is in use by another broker"
+                        + pidIn(channel).map(pid -> " (process " + pid + ")").orElse("")
+                        + "; stop that broker, or change millrace.data-dir");
             }
             channel.truncate(0);
             channel.write(ByteBuffer.wrap((ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII)));
@@ -267,12 +270,13 @@ public final class DataDirectory implements AutoCloseable {
         String advice = "; start the broker with its own configuration file, or change millrace.data-dir";
         List<String> conflicts = new ArrayList<>();
         if (metadata.brokerId() != settings.brokerId()) {
-            conflicts.add("broker " + metadata.brokerId() + ", but millrace.broker-id is " + settings.brokerId() + advice);
+            conflicts.add(
+                    "broker " + metadata.brokerId() + ", but millrace.broker-id is " + settings.brokerId() + advice);
         }
         String name = settings.cluster().name();
         if (!metadata.clusterName().equals(name)) {
-            conflicts.add("a cluster named '" + metadata.clusterName() + "', but millrace.cluster.name is '" + name + "'"
-                    + advice);
+            conflicts.add("a cluster named '" + metadata.clusterName() + "', but millrace.cluster.name is '" + name
+                    + "'" + advice);
         }
         ClusterRecord cluster = metadata.cluster();
         Set<Integer> voters = new TreeSet<>(settings.cluster().metadataVoters());
@@ -282,12 +286,12 @@ public final class DataDirectory implements AutoCloseable {
                                 cluster.identity().initialVoters(),
                                 cluster.members().voters())
                         .contains(voters)) {
-            conflicts.add(
-                    "a cluster with the metadata voters " + cluster.members().voters()
-                            + ", but millrace.cluster.metadata-voters changed from " + metadata.configuredVoters() + " to "
-                            + voters
-                            + ". That setting only bootstraps a new cluster: restore it (is a configuration file missing?), and"
-                            + " change the voters with 'millrace cluster voters'");
+            conflicts.add("a cluster with the metadata voters "
+                    + cluster.members().voters()
+                    + ", but millrace.cluster.metadata-voters changed from " + metadata.configuredVoters() + " to "
+                    + voters
+                    + ". That setting only bootstraps a new cluster: restore it (is a configuration file missing?), and"
+                    + " change the voters with 'millrace cluster voters'");
         }
         return conflicts;
     }

@@ -47,6 +47,7 @@ record DirectoryMetadata(
     }
 
     DirectoryMetadata registered(long index) {
-        return new DirectoryMetadata(formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, index);
+        return new DirectoryMetadata(
+                formatVersion, brokerId, directoryId, clusterName, configuredVoters, cluster, index);
     }
 }

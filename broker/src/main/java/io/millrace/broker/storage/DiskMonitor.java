@@ -1,12 +1,12 @@
 package io.millrace.broker.storage;
 
-import io.millrace.broker.config.DiskReserve;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.broker.config.DiskReserve;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.protocol.ByteSize;
 import java.io.IOException;
@@ -37,8 +37,8 @@ public final class DiskMonitor extends AbstractBehavior<DiskMonitor.Command> {
     private boolean lastCheckFailed;
 
     public static Behavior<Command> create(DiskReserve reserve, FreeBytes freeBytes, DiskReport report) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new DiskMonitor(context, timers, reserve, freeBytes, report)));
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers -> new DiskMonitor(context, timers, reserve, freeBytes, report)));
     }
 
     private DiskMonitor(
@@ -56,7 +56,9 @@ public final class DiskMonitor extends AbstractBehavior<DiskMonitor.Command> {
 
     @Override
     public Receive<Command> createReceive() {
-        return newReceiveBuilder().onMessageEquals(Check.INSTANCE, this::onCheck).build();
+        return newReceiveBuilder()
+                .onMessageEquals(Check.INSTANCE, this::onCheck)
+                .build();
     }
 
     private Behavior<Command> onCheck() {
@@ -93,7 +95,9 @@ public final class DiskMonitor extends AbstractBehavior<DiskMonitor.Command> {
             case EXHAUSTED ->
                 getContext()
                         .getLog()
-                        .error("The disk is full; all replicas on this broker reject writes but still serve fetches: {}", details);
+                        .error(
+                                "The disk is full; all replicas on this broker reject writes but still serve fetches: {}",
+                                details);
         }
     }
 }

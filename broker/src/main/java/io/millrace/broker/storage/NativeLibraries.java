@@ -1,6 +1,5 @@
 package io.millrace.broker.storage;
 
-
 import io.millrace.partition.raft.journal.GroupCommitJournal;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionUnavailableException;

@@ -3,11 +3,11 @@ package io.millrace.broker.cluster;
 import static io.millrace.broker.cluster.SampleStatuses.http;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.broker.cluster.BootstrapService.StatusRequest;
+import io.millrace.broker.cluster.BootstrapService.SupportRequest;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.SettingsLoader;
 import io.millrace.broker.storage.DataDirectory;
-import io.millrace.broker.cluster.BootstrapService.StatusRequest;
-import io.millrace.broker.cluster.BootstrapService.SupportRequest;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Optional;

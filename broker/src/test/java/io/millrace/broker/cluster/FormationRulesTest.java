@@ -5,13 +5,13 @@ import static io.millrace.broker.cluster.SampleStatuses.cluster;
 import static io.millrace.broker.cluster.SampleStatuses.empty;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.storage.ClusterRecord;
 import io.millrace.broker.cluster.FormationRules.Adopt;
 import io.millrace.broker.cluster.FormationRules.Form;
 import io.millrace.broker.cluster.FormationRules.Join;
 import io.millrace.broker.cluster.FormationRules.Refuse;
 import io.millrace.broker.cluster.FormationRules.Step;
 import io.millrace.broker.cluster.FormationRules.Wait;
+import io.millrace.broker.storage.ClusterRecord;
 import io.millrace.controller.metadata.Endpoint;
 import java.time.Duration;
 import java.util.Arrays;

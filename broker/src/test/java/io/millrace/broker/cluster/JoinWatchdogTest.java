@@ -1,6 +1,5 @@
 package io.millrace.broker.cluster;
 
-import org.junit.jupiter.api.Tag;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
@@ -10,6 +9,7 @@ import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.StartedActor;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("slow")
@@ -21,8 +21,9 @@ class JoinWatchdogTest {
     private final TestProbe<MemberStatus> seen = kit.createTestProbe();
     private final TestProbe<String> shutdown = kit.createTestProbe();
     private volatile MemberStatus status = MemberStatus.removed();
-    private final ActorRef<?> watchdog = StartedActor.spawn(
-            kit, JoinWatchdog.create(this::currentStatus, () -> shutdown.getRef().tell("restart")));
+    private final ActorRef<?> watchdog =
+            StartedActor.spawn(kit, JoinWatchdog.create(this::currentStatus, () -> shutdown.getRef()
+                    .tell("restart")));
 
     private MemberStatus currentStatus() {
         MemberStatus found = status;

@@ -52,7 +52,9 @@ class SingletonWatchdogTest {
     }
 
     private boolean isRunningAt(String path) {
-        return SingletonWatchdog.isRunning(kit.system(), path).toCompletableFuture().join();
+        return SingletonWatchdog.isRunning(kit.system(), path)
+                .toCompletableFuture()
+                .join();
     }
 
     @AfterEach

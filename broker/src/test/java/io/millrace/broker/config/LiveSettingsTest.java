@@ -12,7 +12,9 @@ import org.junit.jupiter.api.Test;
 
 class LiveSettingsTest {
     private final BrokerSettings startupSettings = SettingsLoader.load(
-            Optional.empty(), Map.of(), Map.of("millrace.reassignment.max-per-broker", "4", "millrace.max-request-size", "1 MiB"));
+            Optional.empty(),
+            Map.of(),
+            Map.of("millrace.reassignment.max-per-broker", "4", "millrace.max-request-size", "1 MiB"));
     private DynamicSettings overrides = DynamicSettings.NONE;
     private final LiveSettings live = new LiveSettings(startupSettings, () -> overrides);
 
@@ -36,7 +38,9 @@ class LiveSettingsTest {
 
     @Test
     void brokerOverrideBeatsClusterOverrideBeatsStartupSetting() {
-        override(OptionalInt.empty(), Map.of("reassignment.max-per-broker", "7", "replica-replacement-delay", "30 minutes"));
+        override(
+                OptionalInt.empty(),
+                Map.of("reassignment.max-per-broker", "7", "replica-replacement-delay", "30 minutes"));
         assertThat(live.controller().reassignments().perBrokerMax()).isEqualTo(7);
         assertThat(live.controller().reassignments().replacementDelay()).isEqualTo(Duration.ofMinutes(30));
         assertThat(value("millrace.reassignment.max-per-broker").origin()).isEqualTo(ConfiguredValue.Origin.DYNAMIC);
@@ -49,7 +53,8 @@ class LiveSettingsTest {
         override(OptionalInt.of(1), Map.of());
         override(OptionalInt.empty(), Map.of("leader-balance.enabled", "off"));
         assertThat(live.controller().reassignments().perBrokerMax()).isEqualTo(4);
-        assertThat(value("millrace.reassignment.max-per-broker").origin()).isEqualTo(ConfiguredValue.Origin.COMMAND_LINE);
+        assertThat(value("millrace.reassignment.max-per-broker").origin())
+                .isEqualTo(ConfiguredValue.Origin.COMMAND_LINE);
         assertThat(live.controller().leaderBalance()).isEmpty();
     }
 
@@ -65,7 +70,9 @@ class LiveSettingsTest {
 
     @Test
     void nonDynamicAndUnknownKeysAreIgnored() {
-        override(OptionalInt.empty(), Map.of("client.port", "1", "not-invented-yet", "2", "reassignment.max-per-broker", "8"));
+        override(
+                OptionalInt.empty(),
+                Map.of("client.port", "1", "not-invented-yet", "2", "reassignment.max-per-broker", "8"));
         assertThat(live.get().reassignments().perBrokerMax()).isEqualTo(8);
         assertThat(live.get().clientListener().address().port()).isEqualTo(9092);
     }
@@ -74,18 +81,20 @@ class LiveSettingsTest {
     void errorForStaticSettingExplainsHowToSetIt() {
         assertThat(live.validateName("reassignment.max-per-broker")).isEmpty();
         assertThat(live.validateName("client.port"))
-                .contains("client.port cannot be changed at runtime: set millrace.client.port in the configuration file," + " as MILLRACE_CLIENT_PORT or as -Dmillrace.client.port, and restart the broker");
+                .contains(
+                        "client.port cannot be changed at runtime: set millrace.client.port in the configuration file,"
+                                + " as MILLRACE_CLIENT_PORT or as -Dmillrace.client.port, and restart the broker");
         assertThat(live.validateName("client").orElseThrow()).startsWith("unknown broker setting client;");
         assertThat(live.validateName("moves").orElseThrow())
-                .startsWith(
-                        "unknown broker setting moves; the dynamic settings are capacity-percent,");
+                .startsWith("unknown broker setting moves; the dynamic settings are capacity-percent,");
     }
 
     @Test
     void dynamicValueIsValidatedAsAtStartup() {
         assertThat(live.validate(Map.of("reassignment.max-per-broker", "8"))).isEmpty();
         assertThat(live.validate(Map.of("reassignment.max-per-broker", "0")))
-                .contains("millrace.reassignment.max-per-broker is 0, but must be between 1 and 1000 (dynamic, for brokers)");
+                .contains(
+                        "millrace.reassignment.max-per-broker is 0, but must be between 1 and 1000 (dynamic, for brokers)");
         assertThat(live.validate(Map.of("retention-time", "soon")).orElseThrow())
                 .startsWith("millrace.retention-time cannot be read");
         assertThat(live.validate(Map.of("max-message-size", "2 MiB")).orElseThrow())

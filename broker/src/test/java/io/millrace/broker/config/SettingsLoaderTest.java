@@ -97,7 +97,9 @@ class SettingsLoaderTest {
         assertThat(load(Map.of("millrace.reassignment.throttle", "0")).reassignmentBytesPerSecond())
                 .isZero();
         assertThat(load(Map.of()).reassignments().autoRebalance()).isFalse();
-        assertThat(load(Map.of("millrace.replica-rebalance", "auto")).reassignments().autoRebalance())
+        assertThat(load(Map.of("millrace.replica-rebalance", "auto"))
+                        .reassignments()
+                        .autoRebalance())
                 .isTrue();
     }
 

@@ -64,7 +64,8 @@ class OrphanedReplicaCleanerTest {
 
     @Test
     void rootDirectoryMayNotExist() throws IOException {
-        assertThat(new OrphanedReplicaCleaner(root.resolve("none"), 1).delete(() -> ClusterMetadata.EMPTY, replica -> {}))
+        assertThat(new OrphanedReplicaCleaner(root.resolve("none"), 1)
+                        .delete(() -> ClusterMetadata.EMPTY, replica -> {}))
                 .isZero();
     }
 

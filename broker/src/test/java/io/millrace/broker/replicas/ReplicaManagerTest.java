@@ -6,20 +6,20 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.broker.routing.LeaderDirectory;
 import io.millrace.broker.CaughtUpView;
+import io.millrace.broker.routing.LeaderDirectory;
 import io.millrace.controller.api.ControllerCommand;
-import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionControl;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -91,7 +91,8 @@ class ReplicaManagerTest {
 
         replica.expectMessage(ReplicaMessage.Open.INSTANCE);
         for (int times = 0; times < 3; times++) {
-            assertThat(replica.expectMessageClass(PartitionControl.Reassign.class).brokers())
+            assertThat(replica.expectMessageClass(PartitionControl.Reassign.class)
+                            .brokers())
                     .isEqualTo(Set.of(1));
             TIME.timePasses(Duration.ofSeconds(5));
         }

@@ -8,9 +8,9 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.receptionist.Receptionist;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.raft.routing.ReplicaId;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -188,7 +188,9 @@ class LeaderDirectoryTest {
 
         ManualTime.get(KIT.system()).timePasses(Duration.ofSeconds(10));
         observe(4, OptionalInt.of(SELF), localRef);
-        assertThat(nextClaim(peer).term()).as("no resend after the acknowledgement").isEqualTo(4);
+        assertThat(nextClaim(peer).term())
+                .as("no resend after the acknowledgement")
+                .isEqualTo(4);
     }
 
     @Test

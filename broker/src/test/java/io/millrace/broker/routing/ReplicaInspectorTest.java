@@ -9,12 +9,12 @@ import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionStatus;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -84,7 +84,8 @@ class ReplicaInspectorTest {
         Map<Integer, Integer> inFlightByBroker = new HashMap<>();
         List<Query> first = queries.receiveSeveralMessages(2 * ReplicaInspector.IN_FLIGHT_MAX);
         first.forEach(query -> inFlightByBroker.merge(query.replica().brokerId(), 1, Integer::sum));
-        assertThat(inFlightByBroker).isEqualTo(Map.of(1, ReplicaInspector.IN_FLIGHT_MAX, 2, ReplicaInspector.IN_FLIGHT_MAX));
+        assertThat(inFlightByBroker)
+                .isEqualTo(Map.of(1, ReplicaInspector.IN_FLIGHT_MAX, 2, ReplicaInspector.IN_FLIGHT_MAX));
         queries.expectNoMessage();
         first.forEach(Query::respond);
         for (int responded = first.size(); responded < replicas.size(); responded++) {

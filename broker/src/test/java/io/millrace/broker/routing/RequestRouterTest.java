@@ -47,7 +47,11 @@ class RequestRouterTest {
     private final TestProbe<PartitionCommand> localReplica = KIT.createTestProbe();
     private volatile boolean hasLocalReplica;
     private final ActorRef<RequestRouter.Command> router = KIT.spawn(RequestRouter.create(
-            view, directory.ref(), this::sendToLocalReplica, broker -> Optional.of("host-" + broker + ":9092"), clock::get));
+            view,
+            directory.ref(),
+            this::sendToLocalReplica,
+            broker -> Optional.of("host-" + broker + ":9092"),
+            clock::get));
     private final PartitionGateway gateway = new PartitionGateway(
             List.of(router), clock::get, () -> PENDING_BYTES_MAX, () -> PENDING_REQUESTS_MAX, RequestListener.NONE);
     private final ActorRef<LeaderChanged> changes =
@@ -177,8 +181,10 @@ class RequestRouterTest {
     @Test
     void onlyRetriableRequestIsResentAfterUnknownOutcome() throws Exception {
         lead(1, 1, first);
-        PartitionCall retried = gateway.send(TARGET, new PartitionRequest.Coordinate(Payload.EMPTY, 600, true, true), TIMEOUT);
-        PartitionCall once = gateway.send(TARGET, new PartitionRequest.Coordinate(Payload.EMPTY, 0, false, true), TIMEOUT);
+        PartitionCall retried =
+                gateway.send(TARGET, new PartitionRequest.Coordinate(Payload.EMPTY, 600, true, true), TIMEOUT);
+        PartitionCall once =
+                gateway.send(TARGET, new PartitionRequest.Coordinate(Payload.EMPTY, 0, false, true), TIMEOUT);
         var lost = first.expectMessageClass(PartitionCommand.Coordinate.class);
         lost.replyTo().tell(new PartitionReply.OutcomeUnknown(lost.requestId()));
         var lostToo = first.expectMessageClass(PartitionCommand.Coordinate.class);
@@ -273,8 +279,9 @@ class RequestRouterTest {
         PartitionCommand.Fetch f = first.expectMessageClass(PartitionCommand.Fetch.class);
         f.replyTo().tell(new PartitionReply.OffsetOutOfRange(f.requestId(), 1, 9));
 
-        assertThat(awaitError(overloaded)).isInstanceOfSatisfying(ApiError.Overloaded.class, o -> assertThat(o.limitBytes())
-                .isEqualTo(99));
+        assertThat(awaitError(overloaded))
+                .isInstanceOfSatisfying(ApiError.Overloaded.class, o -> assertThat(o.limitBytes())
+                        .isEqualTo(99));
         assertThat(awaitError(full)).isEqualTo(new ApiError.DiskFull("orders", 0));
         assertThat(awaitError(few)).isEqualTo(new ApiError.NotEnoughReplicas("orders", 0, 1, 2));
         assertThat(awaitError(unknown)).isInstanceOf(ApiError.OutcomeUnknown.class);
@@ -300,7 +307,8 @@ class RequestRouterTest {
         for (int i = 0; i < PENDING_REQUESTS_MAX; i++) {
             gateway.send(TARGET, new PartitionRequest.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         }
-        PartitionCall tooMany = gateway.send(TARGET, new PartitionRequest.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
+        PartitionCall tooMany =
+                gateway.send(TARGET, new PartitionRequest.Fetch(0, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         assertThat(awaitError(tooMany)).isInstanceOf(ApiError.Overloaded.class);
         assertThat(produce(1).response().toCompletableFuture()).isNotDone();
     }
@@ -365,7 +373,8 @@ class RequestRouterTest {
         lead(1, 1, first);
         hasLocalReplica = true;
         for (boolean failed : new boolean[] {false, true}) {
-            PartitionCall call = gateway.send(TARGET, new PartitionRequest.Offsets(OptionalLong.empty(), ANY_REPLICA), TIMEOUT);
+            PartitionCall call =
+                    gateway.send(TARGET, new PartitionRequest.Offsets(OptionalLong.empty(), ANY_REPLICA), TIMEOUT);
             PartitionCommand.GetOffsets sent = localReplica.expectMessageClass(PartitionCommand.GetOffsets.class);
             sent.replyTo()
                     .tell(
@@ -393,7 +402,8 @@ class RequestRouterTest {
     @Test
     void cancelledFetchIsAbandonedAtItsReplica() {
         lead(1, 1, first);
-        PartitionCall atLeader = gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
+        PartitionCall atLeader =
+                gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ReadMode.LEADER), TIMEOUT);
         PartitionCommand.Fetch sent = first.expectMessageClass(PartitionCommand.Fetch.class);
         hasLocalReplica = true;
         PartitionCall atReplica = gateway.send(TARGET, new PartitionRequest.Fetch(5, 10, 1, 600, ANY_REPLICA), TIMEOUT);

@@ -1,6 +1,5 @@
 package io.millrace.broker.storage;
 
-import io.millrace.broker.config.DiskReserve;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -8,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import com.typesafe.config.ConfigFactory;
 import io.millrace.broker.StartedActor;
+import io.millrace.broker.config.DiskReserve;
 import io.millrace.partition.raft.log.storage.DiskSpace;
 import java.io.IOException;
 import java.time.Duration;

@@ -11,7 +11,8 @@ final class BlockedReasonFilter {
     private String lastReported = "";
 
     Optional<String> update(String blockedReason) {
-        boolean shouldReport = !blockedReason.isEmpty() && blockedReason.equals(lastSeen) && !blockedReason.equals(lastReported);
+        boolean shouldReport =
+                !blockedReason.isEmpty() && blockedReason.equals(lastSeen) && !blockedReason.equals(lastReported);
         lastSeen = blockedReason;
         lastReported = shouldReport || blockedReason.isEmpty() ? blockedReason : lastReported;
         return shouldReport ? Optional.of(blockedReason) : Optional.empty();

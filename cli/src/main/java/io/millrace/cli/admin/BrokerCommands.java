@@ -141,7 +141,9 @@ public final class BrokerCommands implements Callable<Integer> {
      */
     static boolean isDraining(BrokerListing broker, boolean wasDraining) {
         if (wasDraining && !broker.draining()) {
-            throw new CliException("the drain of broker " + broker.id() + " was cancelled with 'millrace broker undrain'; it still hosts " + Text.count(broker.replicas(), "replica", "replicas"));
+            throw new CliException("the drain of broker " + broker.id()
+                    + " was cancelled with 'millrace broker undrain'; it still hosts "
+                    + Text.count(broker.replicas(), "replica", "replicas"));
         }
         return broker.draining();
     }
@@ -154,7 +156,8 @@ public final class BrokerCommands implements Callable<Integer> {
                 .filter(voter -> voter.alive() && voter.id() != broker)
                 .count();
         return voters.stream().anyMatch(voter -> voter.id() == broker) && left <= voters.size() / 2
-                ? Optional.of("do not stop it yet, because only " + left + " of the " + voters.size() + " metadata voters would remain")
+                ? Optional.of("do not stop it yet, because only " + left + " of the " + voters.size()
+                        + " metadata voters would remain")
                 : Optional.empty();
     }
 
@@ -174,8 +177,12 @@ public final class BrokerCommands implements Callable<Integer> {
                 console.report("broker " + broker + ": " + Text.count(left, "replica", "replicas") + " left\n");
                 lastReported = left;
             }
-            notice.update(found.map(BrokerListing::blockedReason).orElse("")).ifPresent(blockedReason -> console.err()
-                    .println("millrace: " + blockedReason + "; run 'millrace cluster status' for details, or 'millrace broker undrain' to cancel the drain"));
+            notice.update(found.map(BrokerListing::blockedReason).orElse(""))
+                    .ifPresent(
+                            blockedReason -> console.err()
+                                    .println(
+                                            "millrace: " + blockedReason
+                                                    + "; run 'millrace cluster status' for details, or 'millrace broker undrain' to cancel the drain"));
             ClientCommand.pause(INTERRUPTED_MESSAGE);
         }
     }
@@ -184,7 +191,9 @@ public final class BrokerCommands implements Callable<Integer> {
             name = "drain",
             mixinStandardHelpOptions = true,
             description =
-                    "Move all leaders and replicas off a broker so that it can be stopped safely. Replicas move a few at a time," + " and the broker gets no new ones. Producers and consumers keep running. The drain continues if you" + " interrupt this command; cancel it with 'undrain'.")
+                    "Move all leaders and replicas off a broker so that it can be stopped safely. Replicas move a few at a time,"
+                            + " and the broker gets no new ones. Producers and consumers keep running. The drain continues if you"
+                            + " interrupt this command; cancel it with 'undrain'.")
     static final class Drain extends ClientCommand {
         @Parameters(paramLabel = "BROKER", description = "Broker id.")
         private int broker;
@@ -204,7 +213,8 @@ public final class BrokerCommands implements Callable<Integer> {
             ReassignmentPrinter.print(console, client.admin().drainBroker(broker, dryRun), dryRun);
             if (!dryRun && !noWait) {
                 awaitEmpty(console, client, broker);
-                console.print("broker " + broker + " has no replicas left: " + quorumWarning(client.admin().listBrokers(), broker).orElse("it is safe to stop") + "\n");
+                console.print("broker " + broker + " has no replicas left: "
+                        + quorumWarning(client.admin().listBrokers(), broker).orElse("it is safe to stop") + "\n");
             }
         }
     }
@@ -213,7 +223,8 @@ public final class BrokerCommands implements Callable<Integer> {
             name = "undrain",
             mixinStandardHelpOptions = true,
             description =
-                    "Cancel a drain and allow replicas on the broker again. Reassignments in progress are reverted;" + " completed ones are not.")
+                    "Cancel a drain and allow replicas on the broker again. Reassignments in progress are reverted;"
+                            + " completed ones are not.")
     static final class Undrain extends ClientCommand {
         @Parameters(paramLabel = "BROKER", description = "Broker id.")
         private int broker;
@@ -232,8 +243,8 @@ public final class BrokerCommands implements Callable<Integer> {
     @Command(
             name = "decommission",
             mixinStandardHelpOptions = true,
-            description =
-                    "Remove a broker permanently: drain it, wait until you stop it, and unregister it." + " If it is a metadata voter, another broker replaces it first.")
+            description = "Remove a broker permanently: drain it, wait until you stop it, and unregister it."
+                    + " If it is a metadata voter, another broker replaces it first.")
     static final class Decommission extends ClientCommand {
         @Parameters(paramLabel = "BROKER", description = "Broker id.")
         private int broker;

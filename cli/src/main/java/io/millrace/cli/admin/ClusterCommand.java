@@ -57,7 +57,8 @@ public final class ClusterCommand extends ClientCommand {
     @Command(
             name = "rebalance-leaders",
             mixinStandardHelpOptions = true,
-            description = "Balance partition leaders across the brokers by count and load. All leadership transfers start at once.")
+            description =
+                    "Balance partition leaders across the brokers by count and load. All leadership transfers start at once.")
     static final class RebalanceLeaders extends ClientCommand {
         @Option(names = "--dry-run", description = "Show the planned leadership transfers without starting them.")
         private boolean dryRun;
@@ -74,8 +75,11 @@ public final class ClusterCommand extends ClientCommand {
         static String format(LeaderRebalancePlan plan, boolean dryRun) {
             Table transfers = new Table("PARTITION", "FROM", "TO", "REASON");
             plan.transfers()
-                    .forEach(transfer ->
-                            transfers.row(transfer.topic() + "-" + transfer.partition(), transfer.from(), transfer.to(), transfer.reason()));
+                    .forEach(transfer -> transfers.row(
+                            transfer.topic() + "-" + transfer.partition(),
+                            transfer.from(),
+                            transfer.to(),
+                            transfer.reason()));
             Table brokers = new Table("BROKER", "CARRIES", "AFTERWARDS");
             plan.brokers()
                     .forEach(load ->
@@ -91,7 +95,9 @@ public final class ClusterCommand extends ClientCommand {
             name = "rebalance-replicas",
             mixinStandardHelpOptions = true,
             description =
-                    "Balance replicas across the brokers by count, write rate and size, relative to each broker's capacity." + " Use it after adding a broker. Replicas move a few at a time; follow the progress with" + " 'millrace broker list'.")
+                    "Balance replicas across the brokers by count, write rate and size, relative to each broker's capacity."
+                            + " Use it after adding a broker. Replicas move a few at a time; follow the progress with"
+                            + " 'millrace broker list'.")
     static final class RebalanceReplicas extends ClientCommand {
         @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
         private boolean dryRun;

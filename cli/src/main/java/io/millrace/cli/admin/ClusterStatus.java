@@ -82,10 +82,11 @@ final class ClusterStatus {
         Map<String, Affected> subjects = new LinkedHashMap<>();
         reports.stream()
                 .flatMap(problem -> problem.affected().stream())
-                .forEach(resource ->
-                        subjects.merge(resource.subject(), resource, (a, b) -> a.since().isAfter(b.since()) ? b : a));
+                .forEach(resource -> subjects.merge(
+                        resource.subject(), resource, (a, b) -> a.since().isAfter(b.since()) ? b : a));
         Problem first = reports.get(0);
-        int listed = reports.stream().mapToInt(problem -> problem.affected().size()).sum();
+        int listed =
+                reports.stream().mapToInt(problem -> problem.affected().size()).sum();
         IntStream counts = reports.stream().mapToInt(Problem::count);
         int count = listed == subjects.size() ? counts.sum() : counts.max().orElse(0);
         return new Problem(
@@ -143,10 +144,12 @@ final class ClusterStatus {
     /** Returns a hint if a replica rebalance is in progress or recommended, and otherwise an empty string. */
     static String rebalanceHint(ReplicaRebalancePlan plan) {
         if (plan.inProgress()) {
-            return "\na replica rebalance is in progress: follow it with 'millrace broker list', or stop it with" + " 'millrace cluster rebalance-replicas --stop'\n";
+            return "\na replica rebalance is in progress: follow it with 'millrace broker list', or stop it with"
+                    + " 'millrace cluster rebalance-replicas --stop'\n";
         }
         return plan.recommended()
-                ? "\nreplicas are unbalanced (" + plan.reassignments().get(0).reason() + "): run 'millrace cluster rebalance-replicas', or preview it with --dry-run\n"
+                ? "\nreplicas are unbalanced (" + plan.reassignments().get(0).reason()
+                        + "): run 'millrace cluster rebalance-replicas', or preview it with --dry-run\n"
                 : "";
     }
 

@@ -1,8 +1,8 @@
 package io.millrace.cli.admin;
 
-import io.millrace.cli.support.ErrorFormatter;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
+import io.millrace.cli.support.ErrorFormatter;
 import io.millrace.cli.support.Json;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
@@ -21,7 +21,10 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description =
                 "Check the health of every broker. Shows leaders, replicas, lag, and any problems with advice on fixing them.",
-        footer = {"", "In the topic table, 1/3 in the column 'ON 2' means that broker 2 leads 1 of the 3 partitions that it hosts."})
+        footer = {
+            "",
+            "In the topic table, 1/3 in the column 'ON 2' means that broker 2 leads 1 of the 3 partitions that it hosts."
+        })
 final class ClusterStatusCommand implements Runnable {
     /** The ANSI sequence that moves the cursor to the top left and clears the screen. */
     private static final String CLEAR = "\u001b[H\u001b[2J";

@@ -50,7 +50,11 @@ final class ConfigCommands implements Runnable {
         @Option(names = "--broker", paramLabel = "N", required = true, description = "Select one broker by id.")
         private @Nullable Integer broker;
 
-        @Option(names = "--all", required = true, description = "Select the cluster-wide overrides, which apply to brokers without an override of their own.")
+        @Option(
+                names = "--all",
+                required = true,
+                description =
+                        "Select the cluster-wide overrides, which apply to brokers without an override of their own.")
         private boolean all;
 
         OptionalInt broker() {
@@ -66,7 +70,8 @@ final class ConfigCommands implements Runnable {
             name = "describe",
             mixinStandardHelpOptions = true,
             description =
-                    "Show the dynamic overrides. With --broker, show all effective settings of that broker, where each value" + " comes from, and whether it can be changed without a restart.")
+                    "Show the dynamic overrides. With --broker, show all effective settings of that broker, where each value"
+                            + " comes from, and whether it can be changed without a restart.")
     static final class Describe extends ClientCommand {
         @ArgGroup
         private Scope scope = new Scope();
@@ -107,7 +112,9 @@ final class ConfigCommands implements Runnable {
             boolean isEmpty = true;
             for (var overrides : config.overrides().entrySet()) {
                 if (!clusterWideOnly || overrides.getKey().isEmpty()) {
-                    overrides.getValue().forEach((name, value) -> table.row(Scope.format(overrides.getKey()), name, value));
+                    overrides
+                            .getValue()
+                            .forEach((name, value) -> table.row(Scope.format(overrides.getKey()), name, value));
                     isEmpty &= overrides.getValue().isEmpty();
                 }
             }
@@ -139,8 +146,11 @@ final class ConfigCommands implements Runnable {
                         continue;
                     }
                     out.writeObjectFieldStart(
-                            overrides.getKey().isPresent() ? "" + overrides.getKey().getAsInt() : "all");
-                    for (Map.Entry<String, String> setting : overrides.getValue().entrySet()) {
+                            overrides.getKey().isPresent()
+                                    ? "" + overrides.getKey().getAsInt()
+                                    : "all");
+                    for (Map.Entry<String, String> setting :
+                            overrides.getValue().entrySet()) {
                         out.writeStringField(setting.getKey(), setting.getValue());
                     }
                     out.writeEndObject();
@@ -155,7 +165,8 @@ final class ConfigCommands implements Runnable {
             name = "set",
             mixinStandardHelpOptions = true,
             description =
-                    "Override settings without a restart. Overrides persist across restarts and take precedence over the" + " broker's own configuration. 'describe --broker N' shows which settings are dynamic.")
+                    "Override settings without a restart. Overrides persist across restarts and take precedence over the"
+                            + " broker's own configuration. 'describe --broker N' shows which settings are dynamic.")
     static final class SetOverrides extends ClientCommand {
         @ArgGroup(multiplicity = "1")
         private Scope scope = new Scope();
@@ -163,7 +174,8 @@ final class ConfigCommands implements Runnable {
         @Parameters(
                 paramLabel = "NAME=VALUE",
                 arity = "1..*",
-                description = "Settings to override, for example replica-replacement-delay=30m or leader-balance.enabled=off.")
+                description =
+                        "Settings to override, for example replica-replacement-delay=30m or leader-balance.enabled=off.")
         private Map<String, String> settings = new LinkedHashMap<>();
 
         SetOverrides(Console console) {
@@ -180,7 +192,9 @@ final class ConfigCommands implements Runnable {
     @Command(
             name = "unset",
             mixinStandardHelpOptions = true,
-            description = "Remove dynamic overrides. Each setting falls back to the cluster-wide override, if any, and then to the" + " broker's own configuration.")
+            description =
+                    "Remove dynamic overrides. Each setting falls back to the cluster-wide override, if any, and then to the"
+                            + " broker's own configuration.")
     static final class Unset extends ClientCommand {
         @ArgGroup(multiplicity = "1")
         private Scope scope = new Scope();

@@ -55,8 +55,7 @@ public final class GroupCommands implements Runnable {
 
     @Override
     public void run() {
-        throw new ParameterException(
-                spec.commandLine(), "missing command: list, describe, reset-offsets or delete");
+        throw new ParameterException(spec.commandLine(), "missing command: list, describe, reset-offsets or delete");
     }
 
     @Command(name = "list", mixinStandardHelpOptions = true, description = "List all consumer groups.")
@@ -157,7 +156,8 @@ public final class GroupCommands implements Runnable {
         }
 
         private static String names(List<TopicPartition> partitions) {
-            return orPlaceholder(partitions.stream().map(TopicPartition::toString).collect(Collectors.joining(",")));
+            return orPlaceholder(
+                    partitions.stream().map(TopicPartition::toString).collect(Collectors.joining(",")));
         }
 
         private static String orPlaceholder(String text) {
@@ -230,7 +230,8 @@ public final class GroupCommands implements Runnable {
                 required = true,
                 paramLabel = "PLACE",
                 description =
-                        "New position: 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z, which selects the" + " first record at or after it.")
+                        "New position: 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z, which selects the"
+                                + " first record at or after it.")
         private String position;
 
         @Option(
@@ -258,12 +259,16 @@ public final class GroupCommands implements Runnable {
         protected void run(MillraceClient client) {
             List<OffsetReset> resets = client.admin().resetOffsets(group, topics, target, dryRun);
             if (resets.isEmpty()) {
-                throw new CliException("group '" + group + "' has no committed offsets; check the group id, or select topics with --topic");
+                throw new CliException("group '" + group
+                        + "' has no committed offsets; check the group id, or select topics with --topic");
             }
             Table table = new Table("TOPIC", "PARTITION", "BEFORE", "AFTER");
             for (OffsetReset reset : resets) {
                 table.row(
-                        reset.partition().topic(), reset.partition().partition(), orPlaceholder(reset.before()), reset.after());
+                        reset.partition().topic(),
+                        reset.partition().partition(),
+                        orPlaceholder(reset.before()),
+                        reset.after());
             }
             console.print(table.toString());
         }
@@ -280,7 +285,8 @@ public final class GroupCommands implements Runnable {
                 return new OffsetReset.Target.Time(Instant.parse(position));
             } catch (DateTimeException e) {
                 throw usageError(
-                        "invalid --to '" + position + "': expected 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z",
+                        "invalid --to '" + position
+                                + "': expected 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z",
                         e);
             }
         }
@@ -305,11 +311,7 @@ public final class GroupCommands implements Runnable {
         @Override
         protected void run(MillraceClient client) {
             Deletion.deleteAll(
-                    console,
-                    "group",
-                    groups,
-                    client.admin()::deleteGroup,
-                    ifExists ? ErrorCode.UNKNOWN_GROUP : null);
+                    console, "group", groups, client.admin()::deleteGroup, ifExists ? ErrorCode.UNKNOWN_GROUP : null);
         }
     }
 

@@ -28,14 +28,16 @@ public final class LauncherCommands {
         @Override
         public void run() {
             throw new ParameterException(
-                    spec.commandLine(), "'" + spec.name() + "' must be run by the launcher: bin/" + spec.qualifiedName());
+                    spec.commandLine(),
+                    "'" + spec.name() + "' must be run by the launcher: bin/" + spec.qualifiedName());
         }
     }
 
     /** The command that starts three local brokers. */
     @Command(
             name = "quickstart",
-            description = "Start a local cluster of three brokers and send a file through it." + " Manage it with 'quickstart status' and 'quickstart stop'.")
+            description = "Start a local cluster of three brokers and send a file through it."
+                    + " Manage it with 'quickstart status' and 'quickstart stop'.")
     public static final class Quickstart extends LauncherCommand {}
 
     /** The command that runs one broker in the foreground. */
@@ -45,6 +47,7 @@ public final class LauncherCommands {
     /** The command that runs the Raft simulator. */
     @Command(
             name = "simulate",
-            description = "Simulate Raft groups under injected faults and check their safety: --seed N, --seeds M or --minutes K.")
+            description =
+                    "Simulate Raft groups under injected faults and check their safety: --seed N, --seeds M or --minutes K.")
     public static final class Simulate extends LauncherCommand {}
 }

@@ -1,10 +1,10 @@
 package io.millrace.cli.admin;
 
-import io.millrace.cli.support.Text;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ClientCommand;
 import io.millrace.cli.support.Console;
 import io.millrace.cli.support.Table;
+import io.millrace.cli.support.Text;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.TopicDescription;
@@ -26,14 +26,16 @@ import picocli.CommandLine.Parameters;
         name = "reassign",
         mixinStandardHelpOptions = true,
         description =
-                "Move a partition to other brokers, change a topic's replication factor, or list the reassignments in" + " progress. Producers and consumers keep running.")
+                "Move a partition to other brokers, change a topic's replication factor, or list the reassignments in"
+                        + " progress. Producers and consumers keep running.")
 final class ReassignCommand extends ClientCommand {
     private static final int VERIFY_ATTEMPTS = 6;
 
     @Parameters(
             arity = "0..1",
             paramLabel = "TOPIC[:PARTITION]",
-            description = "The partition to move, for example orders:0, or the topic for --replication-factor." + " Omit it to list the reassignments in progress.")
+            description = "The partition to move, for example orders:0, or the topic for --replication-factor."
+                    + " Omit it to list the reassignments in progress.")
     private @Nullable String subject;
 
     @Option(
@@ -89,8 +91,11 @@ final class ReassignCommand extends ClientCommand {
     }
 
     private void changeReplicationFactor(MillraceClient client, String topic, int replicas) {
-        ReassignmentPrinter.print(console, client.admin().setReplicationFactor(topic, replicas, dryRun, replace), dryRun);
-        if (!dryRun && !noWait && awaitCompletion(client, partition -> partition.topic().equals(topic))) {
+        ReassignmentPrinter.print(
+                console, client.admin().setReplicationFactor(topic, replicas, dryRun, replace), dryRun);
+        if (!dryRun
+                && !noWait
+                && awaitCompletion(client, partition -> partition.topic().equals(topic))) {
             requireDone(() -> client.admin().describeTopic(topic).partitions().stream()
                     .flatMap(partition -> problemWith(topic, partition, replicas).stream())
                     .findFirst());
@@ -99,7 +104,8 @@ final class ReassignCommand extends ClientCommand {
     }
 
     private void reassign(MillraceClient client, TopicPartition moved) {
-        ReassignmentPrinter.print(console, client.admin().reassignPartitions(Map.of(moved, to), dryRun, replace), dryRun);
+        ReassignmentPrinter.print(
+                console, client.admin().reassignPartitions(Map.of(moved, to), dryRun, replace), dryRun);
         if (!dryRun && !noWait && awaitCompletion(client, moved::equals)) {
             if (!cancel) {
                 requireDone(() -> problemWith(
@@ -131,14 +137,17 @@ final class ReassignCommand extends ClientCommand {
     static Optional<String> problemWith(TopicPartition moved, List<Integer> expected, List<Integer> replicas) {
         return replicas.equals(expected)
                 ? Optional.empty()
-                : Optional.of(moved + " is on brokers " + ReassignmentPrinter.ids(replicas) + " instead of " + ReassignmentPrinter.ids(expected) + ": the reassignment was cancelled or replaced");
+                : Optional.of(moved + " is on brokers " + ReassignmentPrinter.ids(replicas) + " instead of "
+                        + ReassignmentPrinter.ids(expected) + ": the reassignment was cancelled or replaced");
     }
 
     private static Optional<String> problemWith(
             String topic, TopicDescription.PartitionDescription partition, int replicas) {
         return partition.replicas().size() == replicas
                 ? Optional.empty()
-                : Optional.of(new TopicPartition(topic, partition.partition()) + " is on brokers " + ReassignmentPrinter.ids(partition.replicas()) + ", but should have " + Text.count(replicas, "replica", "replicas") + ": its reassignment was cancelled or replaced");
+                : Optional.of(new TopicPartition(topic, partition.partition()) + " is on brokers "
+                        + ReassignmentPrinter.ids(partition.replicas()) + ", but should have "
+                        + Text.count(replicas, "replica", "replicas") + ": its reassignment was cancelled or replaced");
     }
 
     /**
@@ -155,11 +164,13 @@ final class ReassignCommand extends ClientCommand {
                 return true;
             }
             Optional<String> newReason = notice.update(inProgress.get().blockedReason());
-            newReason.ifPresent(blockedReason -> console.err()
-                    .println("millrace: " + blockedReason
-                            + (cancel
-                                    ? "; not waiting for the cancellation to finish"
-                                    : "; run 'millrace cluster status' for details, or use --cancel to cancel the reassignment")));
+            newReason.ifPresent(
+                    blockedReason -> console.err()
+                            .println(
+                                    "millrace: " + blockedReason
+                                            + (cancel
+                                                    ? "; not waiting for the cancellation to finish"
+                                                    : "; run 'millrace cluster status' for details, or use --cancel to cancel the reassignment")));
             if (cancel && newReason.isPresent()) {
                 return false;
             }

@@ -29,13 +29,17 @@ final class ReassignmentPrinter {
         return plan(plan.reassignments(), plan.brokers(), dryRun);
     }
 
-    static String plan(List<ReassignmentPlan.Reassignment> reassignments, List<ReplicaRebalancePlan.BrokerLoad> brokers, boolean dryRun) {
+    static String plan(
+            List<ReassignmentPlan.Reassignment> reassignments,
+            List<ReplicaRebalancePlan.BrokerLoad> brokers,
+            boolean dryRun) {
         return reassignments(reassignments, dryRun) + "\n" + loadTable(brokers);
     }
 
     private static String reassignments(List<ReassignmentPlan.Reassignment> reassignments, boolean dryRun) {
         Table table = new Table("PARTITION", "FROM", "TO", "REASON");
-        reassignments.forEach(reassignment -> table.row(reassignment.partition(), ids(reassignment.from()), ids(reassignment.to()), reassignment.reason()));
+        reassignments.forEach(reassignment -> table.row(
+                reassignment.partition(), ids(reassignment.from()), ids(reassignment.to()), reassignment.reason()));
         return Text.count(reassignments.size(), "partition", "partitions")
                 + (dryRun ? " would be moved\n" : " to be moved\n")
                 + table;

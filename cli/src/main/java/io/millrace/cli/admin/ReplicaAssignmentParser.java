@@ -7,7 +7,9 @@ import java.util.TreeMap;
 
 /** The parser for the replica assignment of new partitions, such as {@code --assign 0=1,2,3 --assign 1=2,3,1}. */
 final class ReplicaAssignmentParser {
-    static final String DESCRIPTION = "Place a partition on the given brokers, preferred leader first, for example 0=1,2,3." + " Repeat for each new partition. Default: automatic placement.";
+    static final String DESCRIPTION =
+            "Place a partition on the given brokers, preferred leader first, for example 0=1,2,3."
+                    + " Repeat for each new partition. Default: automatic placement.";
 
     private ReplicaAssignmentParser() {}
 
@@ -33,8 +35,8 @@ final class ReplicaAssignmentParser {
             }
         }
         if (!parsed.isEmpty() && parsed.lastKey() - parsed.firstKey() >= parsed.size()) {
-            throw new IllegalArgumentException(
-                    "--assign skips a partition between " + parsed.firstKey() + " and " + parsed.lastKey() + "; partition numbers must be consecutive");
+            throw new IllegalArgumentException("--assign skips a partition between " + parsed.firstKey() + " and "
+                    + parsed.lastKey() + "; partition numbers must be consecutive");
         }
         return parsed;
     }

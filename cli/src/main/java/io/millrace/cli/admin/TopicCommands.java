@@ -46,7 +46,21 @@ public final class TopicCommands implements Runnable {
     /** Most topics have all their leaders within this time. After it, the command starts reporting progress. */
     private static final Duration LEADER_WAIT = Duration.ofSeconds(2);
 
-    private static final String SETTINGS_HELP = " Available settings:" + "%nflush.policy: commit (default), interval or os." + "%nflush.interval.ms: time between fsyncs with flush.policy=interval. Default: 1000." + "%nretention.ms, retention.bytes: age and size limits of each partition replica; -1 is unlimited." + " Default: the broker's setting." + "%nmax.message.bytes: maximum record size. Default: the broker's setting." + "%ncompression.types: comma-separated list of allowed codecs (none, gzip, snappy, lz4, zstd)." + " Default: all." + "%ncompression.type: codec for batches that the broker builds from plain records. Default: none." + "%ncompression.threshold.bytes: minimum batch size for that codec. Default: 1024." + "%nmin.insync.replicas: reject writes while fewer replicas are in sync. Default: 1." + "%nmessage.timestamp.after.max.ms: how far in the future a timestamp may be. Default: 3600000." + "%ndeduplication.window.ms, deduplication.window.records: skip a record if one with the same key and" + " value is within this window. Default: off (deduplication.window.ms=off)." + "%nThe broker configuration can change the flush, compression and deduplication defaults of new topics.";
+    private static final String SETTINGS_HELP =
+            " Available settings:" + "%nflush.policy: commit (default), interval or os."
+                    + "%nflush.interval.ms: time between fsyncs with flush.policy=interval. Default: 1000."
+                    + "%nretention.ms, retention.bytes: age and size limits of each partition replica; -1 is unlimited."
+                    + " Default: the broker's setting."
+                    + "%nmax.message.bytes: maximum record size. Default: the broker's setting."
+                    + "%ncompression.types: comma-separated list of allowed codecs (none, gzip, snappy, lz4, zstd)."
+                    + " Default: all."
+                    + "%ncompression.type: codec for batches that the broker builds from plain records. Default: none."
+                    + "%ncompression.threshold.bytes: minimum batch size for that codec. Default: 1024."
+                    + "%nmin.insync.replicas: reject writes while fewer replicas are in sync. Default: 1."
+                    + "%nmessage.timestamp.after.max.ms: how far in the future a timestamp may be. Default: 3600000."
+                    + "%ndeduplication.window.ms, deduplication.window.records: skip a record if one with the same key and"
+                    + " value is within this window. Default: off (deduplication.window.ms=off)."
+                    + "%nThe broker configuration can change the flush, compression and deduplication defaults of new topics.";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -75,19 +89,22 @@ public final class TopicCommands implements Runnable {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(
                 paramLabel = "TOPIC",
-                description = "Topic name: 1 to " + TopicName.NEW_LENGTH_MAX + " characters from a-z A-Z 0-9 . _ - that do not start with two underscores.")
+                description = "Topic name: 1 to " + TopicName.NEW_LENGTH_MAX
+                        + " characters from a-z A-Z 0-9 . _ - that do not start with two underscores.")
         private String topic;
 
         @Option(
                 names = {"-p", "--partitions"},
                 paramLabel = "N",
-                description = "Number of partitions. Records are ordered within a partition." + " Default: 1, or the number given with --assign.")
+                description = "Number of partitions. Records are ordered within a partition."
+                        + " Default: 1, or the number given with --assign.")
         private @Nullable Integer partitions;
 
         @Option(
                 names = {"-r", "--replication-factor"},
                 paramLabel = "N",
-                description = "Number of replicas per partition. Default: 3, or the number of brokers if there are fewer.")
+                description =
+                        "Number of replicas per partition. Default: 3, or the number of brokers if there are fewer.")
         private @Nullable Integer replicationFactor;
 
         @Option(names = "--assign", paramLabel = "PARTITION=BROKERS", description = ReplicaAssignmentParser.DESCRIPTION)
@@ -121,7 +138,8 @@ public final class TopicCommands implements Runnable {
 
         @Override
         protected void run(MillraceClient client) {
-            List<List<Integer>> assignment = List.copyOf(parseAssignment(this, assign).values());
+            List<List<Integer>> assignment =
+                    List.copyOf(parseAssignment(this, assign).values());
             int replicaCount = replicationFactor == null ? Admin.REPLICATION_FACTOR_DEFAULT : replicationFactor;
             int count = partitions != null ? partitions : Math.max(1, assignment.size());
             try {
@@ -184,7 +202,8 @@ public final class TopicCommands implements Runnable {
     @Command(
             name = "describe",
             mixinStandardHelpOptions = true,
-            description = "Show a topic's settings, and each partition's leader, replicas, in-sync replicas, offsets and size.")
+            description =
+                    "Show a topic's settings, and each partition's leader, replicas, in-sync replicas, offsets and size.")
     static final class Describe extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(paramLabel = "TOPIC", description = "Topic name.")
@@ -332,7 +351,11 @@ public final class TopicCommands implements Runnable {
                 description = "Partition number.")
         private int partition;
 
-        @Option(names = "--to", paramLabel = "BROKER", required = true, description = "Id of the broker that becomes the leader.")
+        @Option(
+                names = "--to",
+                paramLabel = "BROKER",
+                required = true,
+                description = "Id of the broker that becomes the leader.")
         private int broker;
 
         TransferLeader(Console console) {
@@ -365,11 +388,7 @@ public final class TopicCommands implements Runnable {
         @Override
         protected void run(MillraceClient client) {
             Deletion.deleteAll(
-                    console,
-                    "topic",
-                    topics,
-                    client.admin()::deleteTopic,
-                    ifExists ? ErrorCode.UNKNOWN_TOPIC : null);
+                    console, "topic", topics, client.admin()::deleteTopic, ifExists ? ErrorCode.UNKNOWN_TOPIC : null);
         }
     }
 
@@ -391,7 +410,10 @@ public final class TopicCommands implements Runnable {
                 return current;
             }
             if (progress.isStuck(System.nanoTime())) {
-                command.console.err().println("millrace: timed out waiting for the remaining leaders; see 'millrace cluster status'");
+                command.console
+                        .err()
+                        .println(
+                                "millrace: timed out waiting for the remaining leaders; see 'millrace cluster status'");
                 return current;
             }
             ClientCommand.pause("interrupted; the topic exists, and its leader elections continue in the background");

@@ -28,7 +28,8 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND",
         description =
-                "List and change the voters of the metadata quorum. The controller automatically promotes brokers up to" + " cluster.quorum-size and replaces drained or lost voters.")
+                "List and change the voters of the metadata quorum. The controller automatically promotes brokers up to"
+                        + " cluster.quorum-size and replaces drained or lost voters.")
 final class VoterCommands implements Callable<Integer> {
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -118,7 +119,8 @@ final class VoterCommands implements Callable<Integer> {
             long deadlineNanos = System.nanoTime() + timeout().toNanos();
             while (!noWait && !hasVoters(client.admin().listVoters(), target)) {
                 if (System.nanoTime() - deadlineNanos > 0) {
-                    throw new CliException("timed out waiting for the voters to change to " + target + "; see 'millrace cluster voters list'");
+                    throw new CliException("timed out waiting for the voters to change to " + target
+                            + "; see 'millrace cluster voters list'");
                 }
                 pause("interrupted; the change continues in the background");
             }
@@ -151,7 +153,8 @@ final class VoterCommands implements Callable<Integer> {
             name = "remove",
             mixinStandardHelpOptions = true,
             description =
-                    "Demote a voter until it is added again. Another broker replaces it if the quorum would fall below its" + " target size. Fails if the remaining voters would have no majority.")
+                    "Demote a voter until it is added again. Another broker replaces it if the quorum would fall below its"
+                            + " target size. Fails if the remaining voters would have no majority.")
     static final class Remove extends Change {
         Remove(Console console) {
             super(console);

@@ -19,7 +19,8 @@ import picocli.CommandLine.Parameters;
         hidden = true,
         mixinStandardHelpOptions = true,
         description =
-                "Wait until every partition of a topic has a responsive leader. Keeps waiting while elections anywhere in" + " the cluster make progress, and reports that progress on stderr.")
+                "Wait until every partition of a topic has a responsive leader. Keeps waiting while elections anywhere in"
+                        + " the cluster make progress, and reports that progress on stderr.")
 public final class WaitLeadersCommand extends ClientCommand {
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Parameters(paramLabel = "TOPIC", description = "Topic name.")
@@ -34,16 +35,18 @@ public final class WaitLeadersCommand extends ClientCommand {
         LeaderProgress progress = new LeaderProgress(timeout().toNanos(), System.nanoTime());
         while (true) {
             List<TopicDescription> all = client.admin().listTopics(true);
-            List<TopicDescription> matching =
-                    all.stream().filter(candidate -> candidate.name().equals(topic)).toList();
-            if (withLeader(matching) == count(matching) && allLeadersRespond(client.admin().describeTopic(topic))) {
+            List<TopicDescription> matching = all.stream()
+                    .filter(candidate -> candidate.name().equals(topic))
+                    .toList();
+            if (withLeader(matching) == count(matching)
+                    && allLeadersRespond(client.admin().describeTopic(topic))) {
                 return;
             }
             progress.update(withLeader(all), count(all), System.nanoTime())
                     .ifPresent(line -> console.err().println("millrace: " + line));
             if (progress.isStuck(System.nanoTime())) {
-                throw new CliException(
-                        "timed out waiting for the leaders of " + topic + ": elections are making no progress; see 'millrace cluster status'");
+                throw new CliException("timed out waiting for the leaders of " + topic
+                        + ": elections are making no progress; see 'millrace cluster status'");
             }
             pause("interrupted; the leader elections continue in the background");
         }

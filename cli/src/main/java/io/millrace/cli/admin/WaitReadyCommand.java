@@ -46,7 +46,9 @@ public final class WaitReadyCommand implements Callable<Integer> {
             required = true,
             paramLabel = "ID,HOST:PORT[,PID]",
             converter = TargetConverter.class,
-            description = "A broker and its HTTP address. Repeat for each broker. With a process id, the wait fails as soon as that" + " process exits.")
+            description =
+                    "A broker and its HTTP address. Repeat for each broker. With a process id, the wait fails as soon as that"
+                            + " process exits.")
     private List<Target> targets;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -68,7 +70,8 @@ public final class WaitReadyCommand implements Callable<Integer> {
     @Override
     public Integer call() throws InterruptedException {
         long started = System.nanoTime();
-        List<String> lastPrinted = new ArrayList<>(targets.stream().map(target -> "").toList());
+        List<String> lastPrinted =
+                new ArrayList<>(targets.stream().map(target -> "").toList());
         while (true) {
             boolean allReady = true;
             boolean anyExited = false;
@@ -93,7 +96,10 @@ public final class WaitReadyCommand implements Callable<Integer> {
             if (anyExited || seconds * 1000 > timeout.toMillis()) {
                 console.err()
                         .println("millrace: "
-                                + (anyExited ? "a broker process has exited" : "timed out after " + timeout.toSeconds() + " s waiting for the brokers to become ready"));
+                                + (anyExited
+                                        ? "a broker process has exited"
+                                        : "timed out after " + timeout.toSeconds()
+                                                + " s waiting for the brokers to become ready"));
                 return ExitStatus.FAILED;
             }
             Thread.sleep(POLL_MILLIS);

@@ -30,7 +30,9 @@ import picocli.CommandLine.Spec;
         description = {
             "Measure produce throughput and latency with generated records, or read throughput with --read.",
             "",
-            "By default, records are sent as fast as the cluster accepts them. With --rate, they are sent at a fixed" + " rate, and latency is measured from each record's scheduled send time, so that stalls are included." + " The --warm-up period is not measured."
+            "By default, records are sent as fast as the cluster accepts them. With --rate, they are sent at a fixed"
+                    + " rate, and latency is measured from each record's scheduled send time, so that stalls are included."
+                    + " The --warm-up period is not measured."
         },
         footer = {
             "",
@@ -142,7 +144,8 @@ public final class BenchCommand implements Callable<Integer> {
     private void checkArguments() {
         if (recordSize < 0 || rate < 0 || duration.isZero()) {
             throw new ParameterException(
-                    spec.commandLine(), "--record-size and --rate must not be negative, and --duration must be positive");
+                    spec.commandLine(),
+                    "--record-size and --rate must not be negative, and --duration must be positive");
         }
     }
 
@@ -190,7 +193,9 @@ public final class BenchCommand implements Callable<Integer> {
         } else {
             console.print(String.format(
                     Locale.ROOT,
-                    "%,d records acknowledged in %.1f s: %,.0f/s, %.1f MB/s%n" + "latency: p50 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms%n" + "longest time without an acknowledgement: %.0f ms%n" + "failed: %,d%n",
+                    "%,d records acknowledged in %.1f s: %,.0f/s, %.1f MB/s%n"
+                            + "latency: p50 %.2f ms, p99 %.2f ms, p99.9 %.2f ms, max %.2f ms%n"
+                            + "longest time without an acknowledgement: %.0f ms%n" + "failed: %,d%n",
                     result.acknowledged(),
                     seconds,
                     perSecond,

@@ -10,7 +10,8 @@ final class CompressionOption {
             names = {"-z", "--compression"},
             paramLabel = "CODEC",
             defaultValue = "none",
-            description = "Batch compression: none, gzip, snappy, lz4, zstd, or auto (chosen by batch size). Default: none.")
+            description =
+                    "Batch compression: none, gzip, snappy, lz4, zstd, or auto (chosen by batch size). Default: none.")
     private BatchCompression compression = BatchCompression.NONE;
 
     ProducerSettings applyTo(ProducerSettings settings) {

@@ -40,7 +40,8 @@ import picocli.CommandLine.Spec;
         description = {
             "Print the records of a topic, and keep waiting for new ones until interrupted.",
             "",
-            "By default, only new records are printed. With --until-end, reading starts at the earliest offset." + " The records of each partition are printed in offset order."
+            "By default, only new records are printed. With --until-end, reading starts at the earliest offset."
+                    + " The records of each partition are printed in offset order."
         },
         footer = {
             "",
@@ -88,19 +89,23 @@ public final class ConsumeCommand implements Runnable {
     @Nullable @Option(
             names = {"-o", "--offset"},
             paramLabel = "OFFSET",
-            description = "Start at this offset: a number, 'earliest', 'latest', or -N for the last N records of each partition.")
+            description =
+                    "Start at this offset: a number, 'earliest', 'latest', or -N for the last N records of each partition.")
     private String offset;
 
     @Nullable @Option(
             names = {"-t", "--from-timestamp"},
             paramLabel = "TIME",
-            description = "Start at the first record at or after this time. Use epoch milliseconds or ISO 8601, for example" + " 2026-11-21T12:00:00Z.")
+            description =
+                    "Start at the first record at or after this time. Use epoch milliseconds or ISO 8601, for example"
+                            + " 2026-11-21T12:00:00Z.")
     private String fromTimestamp;
 
     @Nullable @Option(
             names = {"-g", "--group"},
             paramLabel = "NAME",
-            description = "Join this consumer group, resume at its committed offsets, and commit the printed records." + " A new group starts at the earliest offset.")
+            description = "Join this consumer group, resume at its committed offsets, and commit the printed records."
+                    + " A new group starts at the earliest offset.")
     private String group;
 
     @Nullable @Option(
@@ -111,7 +116,9 @@ public final class ConsumeCommand implements Runnable {
 
     @Option(
             names = {"-e", "--until-end"},
-            description = "Exit at the end offsets that the topic has when the command starts. With --group, exit at the end of" + " the partitions assigned to this member, after committing.")
+            description =
+                    "Exit at the end offsets that the topic has when the command starts. With --group, exit at the end of"
+                            + " the partitions assigned to this member, after committing.")
     private boolean untilEnd;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
@@ -158,7 +165,9 @@ public final class ConsumeCommand implements Runnable {
             throw usageError("--from-timestamp cannot be combined with --from-beginning or --offset");
         }
         if (group != null && (fromBeginning || offset != null || fromTimestamp != null || !partitions.isEmpty())) {
-            throw usageError("--group cannot be combined with --partition, --offset, --from-beginning or --from-timestamp;" + " use 'millrace group reset-offsets' to change where a group starts");
+            throw usageError(
+                    "--group cannot be combined with --partition, --offset, --from-beginning or --from-timestamp;"
+                            + " use 'millrace group reset-offsets' to change where a group starts");
         }
         if (fromTimestamp != null) {
             return startAt(fromTimestamp);
@@ -198,7 +207,8 @@ public final class ConsumeCommand implements Runnable {
                 ? IntStream.range(0, client.partitions(topic.name())).boxed().toList()
                 : partitions.stream().distinct().toList();
         if (start.isAbsolute() && chosen.size() > 1) {
-            throw usageError("--offset " + offset + " applies to a single partition, but " + chosen.size() + " are selected; choose one with --partition");
+            throw usageError("--offset " + offset + " applies to a single partition, but " + chosen.size()
+                    + " are selected; choose one with --partition");
         }
         List<PartitionReader> readers = chosen.stream()
                 .map(number -> client.reader(topic.name(), number))

@@ -47,7 +47,8 @@ final class Escapes {
                 bytes.write(Integer.parseInt(hex, 16));
                 return 1 + HEX_DIGITS;
             }
-            default -> throw new CliException("invalid escape in '" + text + "': use \\n, \\t, \\r, \\0, \\\\ or \\xNN");
+            default ->
+                throw new CliException("invalid escape in '" + text + "': use \\n, \\t, \\r, \\0, \\\\ or \\xNN");
         }
         return 1;
     }

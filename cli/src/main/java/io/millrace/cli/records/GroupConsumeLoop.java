@@ -1,8 +1,8 @@
 package io.millrace.cli.records;
 
-import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.Console;
+import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerRecord;
@@ -57,8 +57,9 @@ final class GroupConsumeLoop {
     void run(MillraceClient client, String group, @Nullable Map<TopicPartition, OffsetRange> stopAt) {
         // Commit manually, because a record counts as consumed only once it is flushed to stdout. A slow reader gets a
         // long poll interval, but not an infinite one, because other members may be waiting for revoked partitions.
-        ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup(
-                GroupSettings.of(group).withAutoCommitInterval(Duration.ZERO).withMaxPollInterval(Duration.ofMinutes(30)));
+        ConsumerSettings settings = ConsumerSettings.DEFAULT.withGroup(GroupSettings.of(group)
+                .withAutoCommitInterval(Duration.ZERO)
+                .withMaxPollInterval(Duration.ofMinutes(30)));
         CountDownLatch closed = new CountDownLatch(1);
         Consumer consumer = client.newConsumer(settings);
         ShutdownHooks.run(() -> leave(consumer, closed), () -> {

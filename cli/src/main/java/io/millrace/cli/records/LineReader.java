@@ -48,8 +48,8 @@ final class LineReader {
                 }
             }
             if (end - start > lineBytesMax) {
-                throw new CliException(
-                        "line " + (lineNumber + 1) + " was not sent: it exceeds the limit of " + lineBytesMax + " bytes");
+                throw new CliException("line " + (lineNumber + 1) + " was not sent: it exceeds the limit of "
+                        + lineBytesMax + " bytes");
             }
             scanned = end - start;
             if (atEnd || !fill()) {

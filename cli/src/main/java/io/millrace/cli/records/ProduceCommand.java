@@ -1,12 +1,12 @@
 package io.millrace.cli.records;
 
-import io.millrace.cli.support.ErrorFormatter;
-import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.cli.support.CliException;
 import io.millrace.cli.support.ConnectionOptions;
 import io.millrace.cli.support.Console;
+import io.millrace.cli.support.ErrorFormatter;
 import io.millrace.cli.support.ExitStatus;
 import io.millrace.cli.support.Json;
+import io.millrace.cli.support.ShutdownHooks;
 import io.millrace.cli.support.Text;
 import io.millrace.cli.support.TopicArgument;
 import io.millrace.client.MillraceClient;
@@ -42,7 +42,9 @@ import picocli.CommandLine.Spec;
         description = {
             "Send each line of stdin or a file to a topic as one record.",
             "",
-            "Input is treated as raw bytes and split at line feeds. Failed sends are retried until --timeout; then the" + " command stops with exit status 1. Acknowledged records are on disk on a majority of replicas, unless" + " the topic's flush.policy is weaker."
+            "Input is treated as raw bytes and split at line feeds. Failed sends are retried until --timeout; then the"
+                    + " command stops with exit status 1. Acknowledged records are on disk on a majority of replicas, unless"
+                    + " the topic's flush.policy is weaker."
         },
         footer = {
             "",
@@ -81,13 +83,16 @@ public final class ProduceCommand implements Callable<Integer> {
     @Nullable @Option(
             names = {"-K", "--key-separator"},
             paramLabel = "SEPARATOR",
-            description = "Split each line into key and value at the first occurrence of this separator. Use \\t for a tab." + " Default: no keys.")
+            description =
+                    "Split each line into key and value at the first occurrence of this separator. Use \\t for a tab."
+                            + " Default: no keys.")
     private String keySeparator;
 
     @Nullable @Option(
             names = {"-p", "--partition"},
             paramLabel = "N",
-            description = "Send all records to this partition. Default: partition by key hash, and spread records without a key.")
+            description =
+                    "Send all records to this partition. Default: partition by key hash, and spread records without a key.")
     private Integer partition;
 
     @Option(names = "--progress", description = "Show progress on stderr even if it is not a terminal.")
@@ -129,8 +134,7 @@ public final class ProduceCommand implements Callable<Integer> {
                         .withStopOnFailure(true)
                         .withDeliveryTimeout(connection.timeout())
                         .withBlockMax(connection.timeout()))) {
-            var unused =
-                    client.partitions(topic.name()); // fail on an unknown topic even if the input is empty
+            var unused = client.partitions(topic.name()); // fail on an unknown topic even if the input is empty
             ShutdownHooks.run(() -> onShutdown(producer), () -> {
                 try {
                     sendUntilFailure(new LineReader(in, LINE_BYTES_MAX), separator, producer);
@@ -149,7 +153,8 @@ public final class ProduceCommand implements Callable<Integer> {
     private void onShutdown(Producer producer) {
         stopping = true;
         boolean unused = producer.close(SHUTDOWN_TIMEOUT);
-        unused = producer.close(SHUTDOWN_TIMEOUT); // a blocked send may have obtained buffer space during the first close
+        unused = producer.close(
+                SHUTDOWN_TIMEOUT); // a blocked send may have obtained buffer space during the first close
         summarizeOnce(producer.stats());
     }
 
@@ -162,7 +167,8 @@ public final class ProduceCommand implements Callable<Integer> {
 
     private void checkArguments() {
         if (partition != null && partition < 0) {
-            throw new ParameterException(spec.commandLine(), "--partition is " + partition + ", but must not be negative");
+            throw new ParameterException(
+                    spec.commandLine(), "--partition is " + partition + ", but must not be negative");
         }
         if (keySeparator != null && keySeparator.isEmpty()) {
             throw new ParameterException(spec.commandLine(), "--key-separator must not be empty");
@@ -233,7 +239,8 @@ public final class ProduceCommand implements Callable<Integer> {
             return lines.next();
         } catch (IOException e) {
             String source = file == null ? "stdin" : file;
-            throw new CliException("cannot read " + source + " after line " + lines.lineNumber() + ": " + e.getMessage());
+            throw new CliException(
+                    "cannot read " + source + " after line " + lines.lineNumber() + ": " + e.getMessage());
         }
     }
 

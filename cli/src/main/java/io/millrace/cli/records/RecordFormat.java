@@ -37,8 +37,8 @@ interface RecordFormat {
                                 .getBytes(StandardCharsets.UTF_8));
             default -> {
                 if (text.indexOf('%') < 0) {
-                    throw new CliException(
-                            "invalid --format '" + text + "': expected value, key-value, json or a template such as '%k=%v\\n'");
+                    throw new CliException("invalid --format '" + text
+                            + "': expected value, key-value, json or a template such as '%k=%v\\n'");
                 }
                 yield template(text);
             }
@@ -93,8 +93,8 @@ interface RecordFormat {
             case 'K' -> (out, topic, partition, record) -> write(out, sizeOf(record.key()));
             case 'h' -> (out, topic, partition, record) -> writeHeaders(out, record.headers());
             default ->
-                throw new CliException(
-                        "unknown directive %" + directive + " in --format: use %v, %k, %o, %p, %t, %T, %h, %S, %K or %%");
+                throw new CliException("unknown directive %" + directive
+                        + " in --format: use %v, %k, %o, %p, %t, %T, %h, %S, %K or %%");
         };
     }
 

@@ -54,7 +54,8 @@ record StartOffset(From from, long number) {
                     From.TIME, OffsetDateTime.parse(text).toInstant().toEpochMilli());
         } catch (DateTimeParseException e) {
             throw new IllegalArgumentException(
-                    "'" + text + "' is neither epoch milliseconds nor an ISO 8601 time with a zone, such as 2026-11-21T12:00:00Z",
+                    "'" + text
+                            + "' is neither epoch milliseconds nor an ISO 8601 time with a zone, such as 2026-11-21T12:00:00Z",
                     e);
         }
     }

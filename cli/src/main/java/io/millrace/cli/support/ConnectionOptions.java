@@ -26,7 +26,8 @@ public final class ConnectionOptions {
     @Nullable @Option(
             names = {"-b", "--bootstrap-server"},
             paramLabel = "HOST:PORT[,HOST:PORT]",
-            description = "Brokers to connect to first; one reachable broker is enough. Default: $MILLRACE_BOOTSTRAP," + " then a running quickstart cluster, then localhost:9092.")
+            description = "Brokers to connect to first; one reachable broker is enough. Default: $MILLRACE_BOOTSTRAP,"
+                    + " then a running quickstart cluster, then localhost:9092.")
     private String bootstrap;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.

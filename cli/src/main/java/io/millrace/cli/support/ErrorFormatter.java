@@ -27,25 +27,29 @@ public final class ErrorFormatter {
             case CONNECTION_FAILED ->
                 message(failure).contains(HTTP_RESPONSE_HEX)
                         ? "this is an HTTP port; use the broker's client port (9092 by default)"
-                        : "check that the cluster is running, set the address with --bootstrap-server HOST:PORT, or start a local cluster with" + " 'millrace quickstart'";
+                        : "check that the cluster is running, set the address with --bootstrap-server HOST:PORT, or start a local cluster with"
+                                + " 'millrace quickstart'";
             case UNKNOWN_TOPIC ->
                 "see 'millrace topic list', or create it with 'millrace topic create "
                         + failure.metadata().getOrDefault("topic", "TOPIC") + "'";
             case UNKNOWN_PARTITION -> "partition numbers start at 0; see 'millrace topic describe'";
             case UNKNOWN_BROKER -> "list the brokers with 'millrace cluster'";
-            case LEADER_NOT_TRANSFERRED -> "check the replicas and which of them are in sync with 'millrace topic describe'";
+            case LEADER_NOT_TRANSFERRED ->
+                "check the replicas and which of them are in sync with 'millrace topic describe'";
             case OFFSET_OUT_OF_RANGE -> {
                 String earliest = failure.metadata().get("earliest_offset");
                 String latest = failure.metadata().get("latest_offset");
                 yield earliest == null || latest == null
                         ? "use --from-beginning to start at the earliest offset"
-                        : "valid offsets are " + earliest + " to " + latest + "; use --from-beginning to start at the earliest";
+                        : "valid offsets are " + earliest + " to " + latest
+                                + "; use --from-beginning to start at the earliest";
             }
             case TOPIC_ALREADY_EXISTS -> "use --if-not-exists to ignore this error";
             case INVALID_REPLICATION_FACTOR -> "check the number of brokers with 'millrace cluster'";
             case UNKNOWN_GROUP -> "list the groups with 'millrace group list'";
             case GROUP_NOT_EMPTY ->
-                "stop the group's consumers and wait for the sessions of static members to expire;" + " see 'millrace group describe --members'";
+                "stop the group's consumers and wait for the sessions of static members to expire;"
+                        + " see 'millrace group describe --members'";
             case NO_LEADER, CONTROLLER_UNAVAILABLE, COORDINATOR_UNAVAILABLE ->
                 "a majority of the replicas must be up; check the brokers with 'millrace cluster'";
             case CONNECTION_LOST, NO_RESPONSE, OUTCOME_UNKNOWN, BROKER_NOT_READY ->

@@ -10,8 +10,8 @@ import io.millrace.cli.support.Console;
 import io.millrace.cli.support.ExitStatus;
 import io.millrace.client.admin.BrokerConfig;
 import io.millrace.client.admin.BrokerListing;
-import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.PartitionReassignment;
+import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.common.HostPort;
 import io.millrace.protocol.TopicPartition;
@@ -119,7 +119,8 @@ class BrokerAndReassignCommandsTest {
         assertThat(ConfigCommands.Unset.format(true, OptionalInt.of(2), names))
                 .isEqualTo("unset for broker 2: retention-time, reassignment.max-per-broker\n");
         assertThat(ConfigCommands.Unset.format(false, OptionalInt.empty(), names))
-                .isEqualTo("nothing to unset for all brokers: retention-time, reassignment.max-per-broker;" + " list the overrides with 'millrace broker config describe'\n");
+                .isEqualTo("nothing to unset for all brokers: retention-time, reassignment.max-per-broker;"
+                        + " list the overrides with 'millrace broker config describe'\n");
     }
 
     @Test
@@ -150,8 +151,8 @@ class BrokerAndReassignCommandsTest {
                                 List.of(3, 1),
                                 PartitionReassignment.Cause.DRAIN,
                                 "orders-1 has no leader"))))
-                .isEqualTo(
-                        "PARTITION  ON   TO   CAUSE      BLOCKED BY\n" + "orders-0   1,2  1,3  requested  -\n" + "orders-1   2,1  3,1  drain      orders-1 has no leader\n");
+                .isEqualTo("PARTITION  ON   TO   CAUSE      BLOCKED BY\n" + "orders-0   1,2  1,3  requested  -\n"
+                        + "orders-1   2,1  3,1  drain      orders-1 has no leader\n");
     }
 
     @Test
@@ -166,7 +167,8 @@ class BrokerAndReassignCommandsTest {
                         2       host:9092  up, draining: 3 left  -     3         0        0       votes
                         3       host:9092  up, drained           -     0         0        0       votes
                         """);
-        assertThat(BrokerCommands.blockedDrains(brokers)).isEqualTo("the drain of broker 2 is blocked: orders-0 has no leader\n");
+        assertThat(BrokerCommands.blockedDrains(brokers))
+                .isEqualTo("the drain of broker 2 is blocked: orders-0 has no leader\n");
     }
 
     @Test
@@ -217,19 +219,23 @@ class BrokerAndReassignCommandsTest {
     void planShowsReasonsAndBrokerLoads() {
         ReassignmentPlan plan = new ReassignmentPlan(
                 List.of(new ReassignmentPlan.Reassignment(
-                        new TopicPartition("orders", 0), List.of(1, 2), List.of(1, 3), "broker 2 is drained")),
+                        new TopicPartition("orders", 0), List.of(1, 2), List.of(1, 3), "broker 2 is draining")),
                 List.of(
                         new ReplicaRebalancePlan.BrokerLoad(
-                                2, new ReplicaRebalancePlan.Load(1, 0, MIB, 9 * MIB, 1.5), new ReplicaRebalancePlan.Load(0, 0, 0, 0, 0)),
+                                2,
+                                new ReplicaRebalancePlan.Load(1, 0, MIB, 9 * MIB, 1.5),
+                                new ReplicaRebalancePlan.Load(0, 0, 0, 0, 0)),
                         new ReplicaRebalancePlan.BrokerLoad(
-                                3, new ReplicaRebalancePlan.Load(0, 0, 0, 0, 0), new ReplicaRebalancePlan.Load(1, 0, MIB, 9 * MIB, 1.5))),
+                                3,
+                                new ReplicaRebalancePlan.Load(0, 0, 0, 0, 0),
+                                new ReplicaRebalancePlan.Load(1, 0, MIB, 9 * MIB, 1.5))),
                 List.of());
         assertThat(ReassignmentPrinter.plan(plan, true))
                 .isEqualTo(
                         """
                         1 partition would be moved
                         PARTITION  FROM  TO   REASON
-                        orders-0   1,2   1,3  broker 2 is drained
+                        orders-0   1,2   1,3  broker 2 is draining
 
                         BROKER  REPLICAS  LEADERS  IN/S                SIZE                CARRIES
                         2       1 -> 0    0        1.0 MiB -> 0.0 MiB  9.0 MiB -> 0.0 MiB  150 % -> 0 %

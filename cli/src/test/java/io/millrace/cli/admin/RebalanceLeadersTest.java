@@ -12,8 +12,8 @@ class RebalanceLeadersTest {
 
     @Test
     void planShowsReasonsAndResultingLoads() {
-        LeaderRebalancePlan plan =
-                new LeaderRebalancePlan(List.of(new LeaderRebalancePlan.Transfer("orders", 3, 1, 2, "broker 1 carries too much")), LOADS);
+        LeaderRebalancePlan plan = new LeaderRebalancePlan(
+                List.of(new LeaderRebalancePlan.Transfer("orders", 3, 1, 2, "broker 1 carries too much")), LOADS);
         assertThat(ClusterCommand.RebalanceLeaders.format(plan, true))
                 .isEqualTo(
                         """

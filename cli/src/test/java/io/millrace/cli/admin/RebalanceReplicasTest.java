@@ -16,7 +16,9 @@ class RebalanceReplicasTest {
                     new ReplicaRebalancePlan.Load(3, 2, 5 * MIB, 9 * MIB, 1.5),
                     new ReplicaRebalancePlan.Load(2, 2, 3 * MIB, 6 * MIB, 1)),
             new ReplicaRebalancePlan.BrokerLoad(
-                    2, new ReplicaRebalancePlan.Load(1, 0, 0, 0, 0.5), new ReplicaRebalancePlan.Load(2, 0, 2 * MIB, 3 * MIB, 1)));
+                    2,
+                    new ReplicaRebalancePlan.Load(1, 0, 0, 0, 0.5),
+                    new ReplicaRebalancePlan.Load(2, 0, 2 * MIB, 3 * MIB, 1)));
 
     private static ReplicaRebalancePlan planOf(List<ReassignmentPlan.Reassignment> reassignments, boolean recommended) {
         return new ReplicaRebalancePlan(reassignments, LOADS, recommended, false);

@@ -12,8 +12,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ReplicaAssignmentParserTest {
     @Test
     void partitionsAreSortedRegardlessOfOptionOrder() {
-        assertThat(ReplicaAssignmentParser.parse(List.of("4=1,2,3", "3=2"))).isEqualTo(Map.of(3, List.of(2), 4, List.of(1, 2, 3)));
-        assertThat(ReplicaAssignmentParser.parse(List.of("4=1", "3=2")).firstKey()).isEqualTo(3);
+        assertThat(ReplicaAssignmentParser.parse(List.of("4=1,2,3", "3=2")))
+                .isEqualTo(Map.of(3, List.of(2), 4, List.of(1, 2, 3)));
+        assertThat(ReplicaAssignmentParser.parse(List.of("4=1", "3=2")).firstKey())
+                .isEqualTo(3);
         assertThat(ReplicaAssignmentParser.parse(List.of())).isEmpty();
     }
 
@@ -27,7 +29,8 @@ class ReplicaAssignmentParserTest {
 
     @Test
     void rejectsDuplicateAndSkippedPartitions() {
-        assertThatThrownBy(() -> ReplicaAssignmentParser.parse(List.of("0=1", "0=2"))).hasMessageContaining("partition 0 twice");
+        assertThatThrownBy(() -> ReplicaAssignmentParser.parse(List.of("0=1", "0=2")))
+                .hasMessageContaining("partition 0 twice");
         assertThatThrownBy(() -> ReplicaAssignmentParser.parse(List.of("0=1", "2=2")))
                 .hasMessageContaining("skips a partition between 0 and 2");
     }

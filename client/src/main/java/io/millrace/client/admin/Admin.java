@@ -53,7 +53,8 @@ public interface Admin {
      * @throws MillraceException INVALID_TOPIC_NAME, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR,
      *     TOPIC_ALREADY_EXISTS, INVALID_REQUEST for invalid settings, or a common error
      */
-    default TopicDescription createTopic(String name, int partitions, int replicationFactor, Map<String, String> settings) {
+    default TopicDescription createTopic(
+            String name, int partitions, int replicationFactor, Map<String, String> settings) {
         return createTopic(new NewTopic(name, partitions, replicationFactor).withConfigs(settings));
     }
 
@@ -329,7 +330,8 @@ public interface Admin {
      * @throws MillraceException UNKNOWN_TOPIC, UNKNOWN_PARTITION, UNKNOWN_BROKER, REASSIGNMENT_REFUSED (also if a
      *     partition is being reassigned and {@code replace} is false), or a common error
      */
-    ReassignmentPlan reassignPartitions(Map<TopicPartition, List<Integer>> destinations, boolean dryRun, boolean replace);
+    ReassignmentPlan reassignPartitions(
+            Map<TopicPartition, List<Integer>> destinations, boolean dryRun, boolean replace);
 
     /**
      * Changes the number of replicas of every partition of a topic. The cluster chooses the brokers. Otherwise like

@@ -14,7 +14,8 @@ import java.util.OptionalInt;
  * @param overrides the dynamic overrides known to this broker, by broker id; the empty key holds the cluster-wide
  *     overrides, which apply to brokers without their own
  */
-public record BrokerConfig(int brokerId, List<Setting> settings, Map<OptionalInt, NavigableMap<String, String>> overrides) {
+public record BrokerConfig(
+        int brokerId, List<Setting> settings, Map<OptionalInt, NavigableMap<String, String>> overrides) {
     /**
      * Creates a configuration from copies of the given collections.
      *

@@ -27,5 +27,4 @@ public record BrokerListing(
         int leaders,
         int reassigning,
         boolean metadataVoter,
-        String blockedReason) {
-}
+        String blockedReason) {}

@@ -22,7 +22,6 @@ public record GroupDescription(
         String assignor,
         List<MemberDescription> members,
         List<PartitionProgress> partitions) {
-    
 
     /**
      * A member of a consumer group.

@@ -13,7 +13,11 @@ import java.util.List;
  * @param blockedReason a human-readable reason why the reassignment is not progressing; empty if no obstacle is known
  */
 public record PartitionReassignment(
-        TopicPartition partition, List<Integer> replicas, List<Integer> targetReplicas, Cause cause, String blockedReason) {
+        TopicPartition partition,
+        List<Integer> replicas,
+        List<Integer> targetReplicas,
+        Cause cause,
+        String blockedReason) {
     /**
      * Creates a reassignment from copies of the given lists.
      *

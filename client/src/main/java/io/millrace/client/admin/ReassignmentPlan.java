@@ -11,7 +11,8 @@ import java.util.List;
  * @param warnings human-readable warnings; for example, about partitions that get two replicas, which tolerate no
  *     failure
  */
-public record ReassignmentPlan(List<Reassignment> reassignments, List<ReplicaRebalancePlan.BrokerLoad> brokers, List<String> warnings) {
+public record ReassignmentPlan(
+        List<Reassignment> reassignments, List<ReplicaRebalancePlan.BrokerLoad> brokers, List<String> warnings) {
     /**
      * Creates a plan from copies of the given lists.
      *

@@ -10,7 +10,11 @@ import java.util.List;
  * @param recommended whether the imbalance is large enough to justify a rebalance
  * @param inProgress whether a rebalance is running; it continues until the replicas are balanced or it is stopped
  */
-public record ReplicaRebalancePlan(List<ReassignmentPlan.Reassignment> reassignments, List<BrokerLoad> brokers, boolean recommended, boolean inProgress) {
+public record ReplicaRebalancePlan(
+        List<ReassignmentPlan.Reassignment> reassignments,
+        List<BrokerLoad> brokers,
+        boolean recommended,
+        boolean inProgress) {
     /**
      * Creates a plan from copies of the given lists.
      *
@@ -31,8 +35,7 @@ public record ReplicaRebalancePlan(List<ReassignmentPlan.Reassignment> reassignm
      * @param before the load once the reassignments already in progress have finished
      * @param after the load after all reassignments of the plan
      */
-    public record BrokerLoad(int brokerId, Load before, Load after) {
-    }
+    public record BrokerLoad(int brokerId, Load before, Load after) {}
 
     /**
      * The load on one broker. Immutable.
@@ -43,6 +46,6 @@ public record ReplicaRebalancePlan(List<ReassignmentPlan.Reassignment> reassignm
      * @param sizeBytes the total size of its replicas, as reported by their leaders a few seconds ago
      * @param relativeLoad the combined load relative to the broker's capacity; the mean of all brokers is 1
      */
-    public record Load(int replicas, int preferredLeaders, long bytesInPerSecond, long sizeBytes, double relativeLoad) {
-    }
+    public record Load(
+            int replicas, int preferredLeaders, long bytesInPerSecond, long sizeBytes, double relativeLoad) {}
 }

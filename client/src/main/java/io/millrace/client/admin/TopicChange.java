@@ -16,7 +16,11 @@ import java.util.Map;
  *     chooses
  */
 public record TopicChange(
-        String name, Map<String, String> configs, List<String> resetConfigs, int partitions, List<List<Integer>> assignment) {
+        String name,
+        Map<String, String> configs,
+        List<String> resetConfigs,
+        int partitions,
+        List<List<Integer>> assignment) {
     /**
      * Creates a change from copies of the given collections.
      *

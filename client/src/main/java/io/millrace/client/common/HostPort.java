@@ -48,7 +48,8 @@ public record HostPort(String host, int port) {
         if (host.startsWith("[") && host.endsWith("]")) {
             host = host.substring(1, host.length() - 1);
         } else if (host.indexOf(':') >= 0) {
-            throw new IllegalArgumentException("invalid address '" + text + "': expected host:port (an IPv6 address needs brackets)");
+            throw new IllegalArgumentException(
+                    "invalid address '" + text + "': expected host:port (an IPv6 address needs brackets)");
         }
         String port = hasPort ? trimmed.substring(colon + 1) : Integer.toString(DEFAULT_PORT);
         if (!port.matches("[0-9]{1,5}")) {
@@ -73,7 +74,8 @@ public record HostPort(String host, int port) {
             }
         }
         if (addresses.isEmpty()) {
-            throw new IllegalArgumentException("no broker address in '" + text + "': expected host:port[,host:port...]");
+            throw new IllegalArgumentException(
+                    "no broker address in '" + text + "': expected host:port[,host:port...]");
         }
         return List.copyOf(addresses);
     }

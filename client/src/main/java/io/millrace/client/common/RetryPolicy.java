@@ -32,8 +32,8 @@ public record RetryPolicy(Duration backoffInitial, Duration backoffMax, double j
         backoffInitial = Durations.bounded(backoffInitial);
         backoffMax = Durations.bounded(backoffMax);
         if (backoffInitial.isNegative() || backoffInitial.isZero() || backoffMax.compareTo(backoffInitial) < 0) {
-            throw new IllegalArgumentException(
-                    "backoffInitial is " + backoffInitial + ", but must be positive and at most backoffMax, which is " + backoffMax);
+            throw new IllegalArgumentException("backoffInitial is " + backoffInitial
+                    + ", but must be positive and at most backoffMax, which is " + backoffMax);
         }
         if (!(jitter >= 0 && jitter <= 1)) {
             throw new IllegalArgumentException("jitter is " + jitter + ", but must be between 0 and 1");

@@ -60,8 +60,9 @@ public record ConsumerSettings(
      */
     public ConsumerSettings {
         if (fetchBytesMax <= 0 || prefetchBytesMax < fetchBytesMax || pollRecordsMax <= 0) {
-            throw new IllegalArgumentException(
-                    "fetchBytesMax is " + fetchBytesMax + ", prefetchBytesMax is " + prefetchBytesMax + " and pollRecordsMax is " + pollRecordsMax + ", but all must be positive, and prefetchBytesMax must be at least fetchBytesMax");
+            throw new IllegalArgumentException("fetchBytesMax is " + fetchBytesMax + ", prefetchBytesMax is "
+                    + prefetchBytesMax + " and pollRecordsMax is " + pollRecordsMax
+                    + ", but all must be positive, and prefetchBytesMax must be at least fetchBytesMax");
         }
         if (fetchBytesMin < 1 || fetchBytesMin > fetchBytesMax) {
             throw new IllegalArgumentException("fetchBytesMin is " + fetchBytesMin

@@ -33,7 +33,8 @@ public record FetchOptions(int bytesMax, int bytesMin, Duration waitMax, boolean
      */
     public FetchOptions {
         if (bytesMax <= 0 || bytesMin <= 0) {
-            throw new IllegalArgumentException("bytesMax is " + bytesMax + " and bytesMin is " + bytesMin + ", but both must be positive");
+            throw new IllegalArgumentException(
+                    "bytesMax is " + bytesMax + " and bytesMin is " + bytesMin + ", but both must be positive");
         }
         if (waitMax.isNegative() || waitMax.compareTo(WAIT_MAX) > 0) {
             throw new IllegalArgumentException("waitMax is " + waitMax + ", but must be between 0 and 60 s");

@@ -53,7 +53,8 @@ public record GroupSettings(
         }
         autoCommitInterval = Durations.bounded(autoCommitInterval);
         if (autoCommitInterval.isNegative()) {
-            throw new IllegalArgumentException("autoCommitInterval is " + autoCommitInterval + ", but must not be negative");
+            throw new IllegalArgumentException(
+                    "autoCommitInterval is " + autoCommitInterval + ", but must not be negative");
         }
         requireBetween("sessionTimeout", sessionTimeout, Duration.ofMinutes(30));
         requireBetween("maxPollInterval", maxPollInterval, Duration.ofHours(24));
@@ -61,7 +62,8 @@ public record GroupSettings(
 
     private static void requireBetween(String name, Duration value, Duration max) {
         if (value.compareTo(Duration.ofSeconds(1)) < 0 || value.compareTo(max) > 0) {
-            throw new IllegalArgumentException(name + " is " + value + ", but must be between 1 s and " + max.toMinutes() + " min");
+            throw new IllegalArgumentException(
+                    name + " is " + value + ", but must be between 1 s and " + max.toMinutes() + " min");
         }
     }
 
@@ -86,7 +88,8 @@ public record GroupSettings(
      * @throws IllegalArgumentException if the value is out of range
      */
     public GroupSettings withAutoCommitInterval(Duration newAutoCommitInterval) {
-        return new GroupSettings(groupId, newAutoCommitInterval, sessionTimeout, maxPollInterval, instanceId, rack, assignor);
+        return new GroupSettings(
+                groupId, newAutoCommitInterval, sessionTimeout, maxPollInterval, instanceId, rack, assignor);
     }
 
     /**
@@ -97,7 +100,8 @@ public record GroupSettings(
      * @throws IllegalArgumentException if the value is out of range
      */
     public GroupSettings withSessionTimeout(Duration newSessionTimeout) {
-        return new GroupSettings(groupId, autoCommitInterval, newSessionTimeout, maxPollInterval, instanceId, rack, assignor);
+        return new GroupSettings(
+                groupId, autoCommitInterval, newSessionTimeout, maxPollInterval, instanceId, rack, assignor);
     }
 
     /**
@@ -108,7 +112,8 @@ public record GroupSettings(
      * @throws IllegalArgumentException if the value is out of range
      */
     public GroupSettings withMaxPollInterval(Duration newMaxPollInterval) {
-        return new GroupSettings(groupId, autoCommitInterval, sessionTimeout, newMaxPollInterval, instanceId, rack, assignor);
+        return new GroupSettings(
+                groupId, autoCommitInterval, sessionTimeout, newMaxPollInterval, instanceId, rack, assignor);
     }
 
     /**
@@ -118,7 +123,8 @@ public record GroupSettings(
      * @return the modified copy
      */
     public GroupSettings withInstanceId(String newInstanceId) {
-        return new GroupSettings(groupId, autoCommitInterval, sessionTimeout, maxPollInterval, newInstanceId, rack, assignor);
+        return new GroupSettings(
+                groupId, autoCommitInterval, sessionTimeout, maxPollInterval, newInstanceId, rack, assignor);
     }
 
     /**
@@ -128,7 +134,8 @@ public record GroupSettings(
      * @return the modified copy
      */
     public GroupSettings withRack(String newRack) {
-        return new GroupSettings(groupId, autoCommitInterval, sessionTimeout, maxPollInterval, instanceId, newRack, assignor);
+        return new GroupSettings(
+                groupId, autoCommitInterval, sessionTimeout, maxPollInterval, instanceId, newRack, assignor);
     }
 
     /**
@@ -138,6 +145,7 @@ public record GroupSettings(
      * @return the modified copy
      */
     public GroupSettings withAssignor(String newAssignor) {
-        return new GroupSettings(groupId, autoCommitInterval, sessionTimeout, maxPollInterval, instanceId, rack, newAssignor);
+        return new GroupSettings(
+                groupId, autoCommitInterval, sessionTimeout, maxPollInterval, instanceId, rack, newAssignor);
     }
 }

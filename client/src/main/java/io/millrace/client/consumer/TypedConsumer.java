@@ -126,7 +126,8 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
         if (failure != null) {
             TopicPartition partition = failure.record().topicPartition();
             if (consumer.assignment().contains(partition)
-                    && consumer.position(partition).orElse(-1) == failure.record().offset()) {
+                    && consumer.position(partition).orElse(-1)
+                            == failure.record().offset()) {
                 throw failure;
             }
         }

@@ -33,8 +33,8 @@ public record WorkerSettings(int workers, Order order, int queueRecordsMax) {
      */
     public WorkerSettings {
         if (workers < 1 || queueRecordsMax < 1) {
-            throw new IllegalArgumentException(
-                    "workers is " + workers + " and queueRecordsMax is " + queueRecordsMax + ", but both must be at least 1");
+            throw new IllegalArgumentException("workers is " + workers + " and queueRecordsMax is " + queueRecordsMax
+                    + ", but both must be at least 1");
         }
     }
 

@@ -88,20 +88,22 @@ public record ProducerSettings(
                     "batchBytesMax is " + batchBytesMax + ", but must be at least " + BATCH_BYTES_MIN);
         }
         if (bufferBytesMax < batchBytesMax) {
-            throw new IllegalArgumentException(
-                    "bufferBytesMax is " + bufferBytesMax + ", but must be at least batchBytesMax, which is " + batchBytesMax);
+            throw new IllegalArgumentException("bufferBytesMax is " + bufferBytesMax
+                    + ", but must be at least batchBytesMax, which is " + batchBytesMax);
         }
         linger = Durations.bounded(linger);
         blockMax = Durations.bounded(blockMax);
         deliveryTimeout = Durations.bounded(deliveryTimeout);
         if (linger.isNegative() || blockMax.isNegative()) {
-            throw new IllegalArgumentException("linger is " + linger + " and blockMax is " + blockMax + ", but neither may be negative");
+            throw new IllegalArgumentException(
+                    "linger is " + linger + " and blockMax is " + blockMax + ", but neither may be negative");
         }
         if (deliveryTimeout.isNegative() || deliveryTimeout.isZero()) {
             throw new IllegalArgumentException("deliveryTimeout is " + deliveryTimeout + ", but must be positive");
         }
         if (maxInFlight < 1 || (idempotent && maxInFlight > RETAINED_BATCHES)) {
-            throw new IllegalArgumentException("maxInFlight is " + maxInFlight + ", but must be at least 1, and at most " + RETAINED_BATCHES + " for an idempotent producer");
+            throw new IllegalArgumentException("maxInFlight is " + maxInFlight
+                    + ", but must be at least 1, and at most " + RETAINED_BATCHES + " for an idempotent producer");
         }
     }
 

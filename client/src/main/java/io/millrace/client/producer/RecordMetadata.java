@@ -16,7 +16,12 @@ import io.millrace.protocol.FlushPolicy;
  *     refers to that record
  */
 public record RecordMetadata(
-        String topic, int partition, long offset, long timestampMillis, FlushPolicy.When flushPolicy, boolean duplicate) {
+        String topic,
+        int partition,
+        long offset,
+        long timestampMillis,
+        FlushPolicy.When flushPolicy,
+        boolean duplicate) {
     /**
      * Creates the metadata of a record that is not a duplicate.
      *
@@ -26,7 +31,8 @@ public record RecordMetadata(
      * @param timestampMillis the record's timestamp in milliseconds since the Unix epoch
      * @param flushPolicy the topic's flush policy
      */
-    public RecordMetadata(String topic, int partition, long offset, long timestampMillis, FlushPolicy.When flushPolicy) {
+    public RecordMetadata(
+            String topic, int partition, long offset, long timestampMillis, FlushPolicy.When flushPolicy) {
         this(topic, partition, offset, timestampMillis, flushPolicy, false);
     }
 

@@ -47,7 +47,10 @@ public final class Serdes {
         @Override
         public String deserialize(String topic, Bytes data) {
             try {
-                return StandardCharsets.UTF_8.newDecoder().decode(data.asByteBuffer()).toString();
+                return StandardCharsets.UTF_8
+                        .newDecoder()
+                        .decode(data.asByteBuffer())
+                        .toString();
             } catch (CharacterCodingException e) {
                 throw new SerializationException("The data is not valid UTF-8", e);
             }

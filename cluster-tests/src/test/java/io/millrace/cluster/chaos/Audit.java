@@ -77,11 +77,13 @@ final class Audit {
             }
             if (!seenAtAcknowledgedOffset.get(number)) {
                 lost++;
-                problem("value " + number + " was acknowledged at offset " + offset.getAsLong() + " but is " + (seen.get(number) ? "at another offset" : "missing"));
+                problem("value " + number + " was acknowledged at offset " + offset.getAsLong() + " but is "
+                        + (seen.get(number) ? "at another offset" : "missing"));
             }
             if (offset.getAsLong() <= last) {
                 reordered++;
-                problem("value " + number + " was acknowledged at offset " + offset.getAsLong() + ", but an earlier value at offset " + last);
+                problem("value " + number + " was acknowledged at offset " + offset.getAsLong()
+                        + ", but an earlier value at offset " + last);
             }
             last = Math.max(last, offset.getAsLong());
         }

@@ -25,8 +25,9 @@ class AuditTest {
     }
 
     private Audit.Findings auditOf(Integer... numbers) {
-        return auditOf(
-                List.of(numbers).stream().map(number -> SentRecords.valueOf(3, number)).toList());
+        return auditOf(List.of(numbers).stream()
+                .map(number -> SentRecords.valueOf(3, number))
+                .toList());
     }
 
     private Audit.Findings auditOf(List<Bytes> values) {
@@ -90,7 +91,8 @@ class AuditTest {
         Audit.Findings found = auditOf(List.of(SentRecords.valueOf(3, 0), Bytes.wrap(changed)));
         assertThat(found.changed()).isEqualTo(1);
         assertThat(found.lost()).isEqualTo(1);
-        assertThat(auditOf(List.of(SentRecords.valueOf(3, 0), SentRecords.valueOf(2, 1))).changed())
+        assertThat(auditOf(List.of(SentRecords.valueOf(3, 0), SentRecords.valueOf(2, 1)))
+                        .changed())
                 .isEqualTo(1);
     }
 

@@ -178,7 +178,8 @@ final class Chaos implements AutoCloseable {
             }
             case PARTITION, ONE_WAY -> forLinks(fault, (from, to) -> network.heal(from, to, fault.breaksConnections()));
         }
-        completed.add(new CompletedFault(fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));
+        completed.add(new CompletedFault(
+                fault, Optional.ofNullable(beginNanos.get(fault)).orElseThrow(), System.nanoTime()));
         log("over: " + fault.kind() + " broker " + broker);
     }
 
@@ -313,7 +314,8 @@ final class Chaos implements AutoCloseable {
         gaps.forEach((kind, all) -> System.out.printf(
                 "%-10s %6d %18.0f %18.0f%n", kind, all.size(), percentile(all, 0.5), percentile(all, 1)));
         System.out.println(
-                "(a gap is the longest time in which some partition acknowledged nothing, during or shortly after" + " the fault; overlapping faults share it)");
+                "(a gap is the longest time in which some partition acknowledged nothing, during or shortly after"
+                        + " the fault; overlapping faults share it)");
         System.out.printf(
                 "longest gap overall            %10.0f ms%n", load.longestGapMillis(startNanos, faultsOverNanos));
         System.out.printf("restarts after removal         %10d%n", countRestartsAfterRemoval());
@@ -332,7 +334,8 @@ final class Chaos implements AutoCloseable {
             System.out.println("VERDICT: BROKEN, a broker ran out of memory");
             return false;
         } else {
-            System.out.println("VERDICT: nothing acknowledged was lost, changed or reordered" + (consumers > 0 ? "; all records were handled, and none again after its commit" : ""));
+            System.out.println("VERDICT: nothing acknowledged was lost, changed or reordered"
+                    + (consumers > 0 ? "; all records were handled, and none again after its commit" : ""));
         }
         return problems == 0 && group;
     }

@@ -38,7 +38,8 @@ final class Failovers implements AutoCloseable {
                 cluster.kill(leader);
                 int before = load.acknowledged();
                 Thread.sleep(DOWNTIME.toMillis());
-                ProcessCluster.await("a new leader acknowledges records", () -> load.acknowledged() > before + recordsPerSecond);
+                ProcessCluster.await(
+                        "a new leader acknowledges records", () -> load.acknowledged() > before + recordsPerSecond);
                 gaps.add(load.longestGapMillis(killedNanos, System.nanoTime()));
                 cluster.start(leader);
                 cluster.awaitReady(leader);
@@ -55,9 +56,7 @@ final class Failovers implements AutoCloseable {
             System.out.printf("acknowledged %d, duplicates %d%n", load.acknowledged(), found.duplicates());
             found.problems().forEach(System.out::println);
             System.out.println(
-                    found.isOk()
-                            ? "VERDICT: nothing acknowledged was lost, changed or reordered"
-                            : "VERDICT: BROKEN");
+                    found.isOk() ? "VERDICT: nothing acknowledged was lost, changed or reordered" : "VERDICT: BROKEN");
             return found.isOk();
         }
     }

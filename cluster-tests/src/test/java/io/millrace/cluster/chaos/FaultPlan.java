@@ -35,8 +35,8 @@ final class FaultPlan {
                 Collections.shuffle(kinds, random);
             }
             long duration = DURATION_MILLIS_MIN + random.nextLong(DURATION_MILLIS_MAX - DURATION_MILLIS_MIN);
-            Fault fault =
-                    new Fault(kinds.remove(0), at, duration, List.of(1 + random.nextInt(brokers)), random.nextBoolean());
+            Fault fault = new Fault(
+                    kinds.remove(0), at, duration, List.of(1 + random.nextInt(brokers)), random.nextBoolean());
             if (fault.endMillis() > millis) {
                 return plan;
             }

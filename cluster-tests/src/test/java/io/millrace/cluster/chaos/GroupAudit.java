@@ -151,7 +151,8 @@ final class GroupAudit {
         OptionalLong acknowledged = wasSent ? values.offsetOf((int) event.number()) : OptionalLong.empty();
         if (!wasSent || (acknowledged.isPresent() && acknowledged.getAsLong() != event.offset())) {
             changed++;
-            problem("the record at offset " + event.offset() + " of partition " + event.partition() + " differs from the acknowledged one");
+            problem("the record at offset " + event.offset() + " of partition " + event.partition()
+                    + " differs from the acknowledged one");
         }
         lines++;
         handled.get(event.partition()).set((int) event.offset());

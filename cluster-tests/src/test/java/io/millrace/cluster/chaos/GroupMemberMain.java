@@ -93,7 +93,11 @@ final class GroupMemberMain {
     private void handle(ConsumerRecord record) {
         int partition = record.topicPartition().partition();
         write(new Event(
-                Kind.HANDLED, System.nanoTime(), partition, record.offset(), SentRecords.numberOf(partition, record.value())));
+                Kind.HANDLED,
+                System.nanoTime(),
+                partition,
+                record.offset(),
+                SentRecords.numberOf(partition, record.value())));
         next.put(record.topicPartition(), new OffsetAndMetadata(record.offset() + 1));
     }
 

@@ -58,7 +58,8 @@ final class Load implements AutoCloseable {
         for (int partition = 0; partition < partitions(); partition++) {
             int ownPartition = partition;
             Thread thread = new Thread(
-                    () -> produce(ownPartition, NANOS_PER_SECOND * partitions() / recordsPerSecond), "producer-" + partition);
+                    () -> produce(ownPartition, NANOS_PER_SECOND * partitions() / recordsPerSecond),
+                    "producer-" + partition);
             threads.add(thread);
             thread.start();
         }

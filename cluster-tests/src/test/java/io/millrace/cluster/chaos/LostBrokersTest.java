@@ -1,6 +1,5 @@
 package io.millrace.cluster.chaos;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.assertj.core.api.Assertions.contentOf;
@@ -22,6 +21,7 @@ import java.util.Map;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -54,7 +54,8 @@ class LostBrokersTest {
                 load.awaitAcknowledged(20);
 
                 int first = cluster.awaitController();
-                int controller = verifyNextControllerFinishesDrain(cluster, admin, first, directory.resolve("drain.out"));
+                int controller =
+                        verifyNextControllerFinishesDrain(cluster, admin, first, directory.resolve("drain.out"));
                 logPhase("drain, with the controller killed");
                 verifyDrainedBrokerCanBeDecommissioned(cluster, admin);
                 load.awaitAcknowledged(20);
@@ -114,8 +115,8 @@ class LostBrokersTest {
                 .as("the replicas to reassign, one at a time")
                 .isGreaterThan(2);
         Process drain = cluster.spawn(output, "broker", "drain", "" + DRAINED);
-        ProcessCluster.await(
-                "a reassignment is in progress", () -> !admin.listReassignments().isEmpty());
+        ProcessCluster.await("a reassignment is in progress", () -> !admin.listReassignments()
+                .isEmpty());
         cluster.kill(first);
         cluster.start(first);
         cluster.awaitReady(first);
@@ -124,7 +125,7 @@ class LostBrokersTest {
                 .as(() -> contentOf(output.toFile()))
                 .isZero();
         assertThat(Files.readString(output))
-                .contains("broker 4 is drained", "broker 4 holds nothing: it is safe to stop");
+                .contains("broker 4 is draining", "broker 4 holds nothing: it is safe to stop");
         int next = cluster.awaitController();
         assertThat(next).isNotEqualTo(first);
         assertThat(decisions(cluster, next))
@@ -134,12 +135,12 @@ class LostBrokersTest {
         return next;
     }
 
-    private static void verifyDrainedBrokerCanBeDecommissioned(ProcessCluster cluster, Admin admin)
-            throws Exception {
+    private static void verifyDrainedBrokerCanBeDecommissioned(ProcessCluster cluster, Admin admin) throws Exception {
         assertThat(admin.listReassignments()).isEmpty();
         assertThat(listingOf(admin, DRAINED).leaders()).isZero();
         ProcessCluster.await(
-                "the drained broker's files are deleted", () -> cluster.replicaDirectories(DRAINED, Load.topic(), "__groups") == 0);
+                "the drained broker's files are deleted",
+                () -> cluster.replicaDirectories(DRAINED, Load.topic(), "__groups") == 0);
         assertThat(cluster.stop(DRAINED)).isZero();
         assertThat(cluster.run("broker", "decommission", "" + DRAINED).out()).contains("broker 4 is gone");
         assertThat(admin.listBrokers()).extracting(BrokerListing::id).containsExactly(1, 2, 3);
@@ -155,12 +156,11 @@ class LostBrokersTest {
      * Kills a broker and checks that its replicas are recreated on the only empty broker. The settings are first
      * changed so that all reassignments start soon and together.
      */
-    private static void verifyLostReplicasAreReplaced(ProcessCluster cluster, Admin admin, int lost)
-            throws Exception {
+    private static void verifyLostReplicasAreReplaced(ProcessCluster cluster, Admin admin, int lost) throws Exception {
         int replicas = listingOf(admin, lost).replicas();
         assertThat(replicas).isGreaterThanOrEqualTo(PARTITIONS);
-        ProcessCluster.Result set =
-                cluster.run("broker", "config", "set", "--all", "replica-replacement-delay=1s", "reassignment.max-per-broker=10");
+        ProcessCluster.Result set = cluster.run(
+                "broker", "config", "set", "--all", "replica-replacement-delay=1s", "reassignment.max-per-broker=10");
         assertThat(set.exitCode()).as(set.err()).isZero();
         cluster.kill(lost);
         ProcessCluster.await("replicas are replaced", () -> admin.listReassignments().stream()
@@ -213,10 +213,7 @@ class LostBrokersTest {
                 // The outcome is unknown if the metadata leader had already appended the request when it lost its
                 // quorum. There is no response if the client times out just before it arrives.
                 assertThat(failure.join().errorCode())
-                        .isIn(
-                                ErrorCode.CONTROLLER_UNAVAILABLE,
-                                ErrorCode.OUTCOME_UNKNOWN,
-                                ErrorCode.NO_RESPONSE);
+                        .isIn(ErrorCode.CONTROLLER_UNAVAILABLE, ErrorCode.OUTCOME_UNKNOWN, ErrorCode.NO_RESPONSE);
             }
         }
     }

@@ -1,6 +1,5 @@
 package io.millrace.cluster.chaos;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.MillraceClient;
@@ -21,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -32,10 +32,12 @@ import org.junit.jupiter.api.io.TempDir;
 class RollingRestartTest {
     private static final int PARTITIONS = 12;
     private static final int RECORDS_PER_SECOND = 600;
-    private static final Pattern TRANSFERRED = Pattern.compile("Transferred leadership of (\\d+) of (\\d+) Raft groups");
+    private static final Pattern TRANSFERRED =
+            Pattern.compile("Transferred leadership of (\\d+) of (\\d+) Raft groups");
 
     @Test
-    void rollingRestartCausesNoLossDuplicatesOrFailedSends(@TempDir Path directory) throws IOException, InterruptedException {
+    void rollingRestartCausesNoLossDuplicatesOrFailedSends(@TempDir Path directory)
+            throws IOException, InterruptedException {
         try (ProcessCluster cluster =
                 new ProcessCluster(directory, 3, id -> "millrace.leader-balance.report-interval = 500 ms\n")) {
             cluster.startAll();
@@ -85,13 +87,15 @@ class RollingRestartTest {
      * and without duplicates.
      */
     private static void handle(MillraceClient client, AtomicBoolean reading, Map<TopicPartition, Long> handled) {
-        try (Consumer consumer =
-                client.newConsumer(ConsumerSettings.DEFAULT.withGroup("readers").withAutoOffsetReset(OffsetResetStrategy.EARLIEST))) {
+        try (Consumer consumer = client.newConsumer(
+                ConsumerSettings.DEFAULT.withGroup("readers").withAutoOffsetReset(OffsetResetStrategy.EARLIEST))) {
             consumer.subscribe(List.of(Load.topic()));
             while (reading.get()) {
                 for (ConsumerRecord record : consumer.poll(Duration.ofMillis(100))) {
                     Long next = handled.getOrDefault(record.topicPartition(), 0L);
-                    assertThat(record.offset()).as("of %s", record.topicPartition()).isEqualTo(next);
+                    assertThat(record.offset())
+                            .as("of %s", record.topicPartition())
+                            .isEqualTo(next);
                     handled.put(record.topicPartition(), next + 1);
                 }
             }
@@ -121,6 +125,8 @@ class RollingRestartTest {
                 .isTrue();
         System.out.printf("broker %d: %s%n", broker, matcher.group());
         // Normally all leaderships are transferred, but a stalled machine may miss some.
-        assertThat(Integer.parseInt(matcher.group(1))).as(matcher.group()).isGreaterThan(Integer.parseInt(matcher.group(2)) / 2);
+        assertThat(Integer.parseInt(matcher.group(1)))
+                .as(matcher.group())
+                .isGreaterThan(Integer.parseInt(matcher.group(2)) / 2);
     }
 }

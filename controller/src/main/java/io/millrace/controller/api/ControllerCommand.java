@@ -1,14 +1,14 @@
 package io.millrace.controller.api;
 
-import io.millrace.controller.liveness.BrokerLiveness;
-import io.millrace.controller.Controller;
-import io.millrace.partition.serialization.SerialName;
 import akka.actor.typed.ActorRef;
+import io.millrace.controller.Controller;
 import io.millrace.controller.balance.BrokerLoad;
+import io.millrace.controller.liveness.BrokerLiveness;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.SerialName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

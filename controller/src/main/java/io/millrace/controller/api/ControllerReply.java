@@ -1,13 +1,13 @@
 package io.millrace.controller.api;
 
 import io.millrace.controller.Controller;
-import io.millrace.partition.serialization.SerialName;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.PlannedReassignment;
-import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.partition.replica.api.TransferFailure;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.SerialName;
 import java.time.Instant;
 import java.util.List;
 import java.util.NavigableMap;

@@ -32,10 +32,15 @@ public final class DecisionLog {
     /** Returns a short description of a request. */
     public static String describe(ControllerCommand.Request request) {
         if (request instanceof ControllerCommand.CreateTopic create) {
-            return "create topic " + create.name() + ", partitions " + create.partitions() + ", replication factor " + create.replicationFactor() + (create.assignment().isEmpty() ? "" : ", manual assignment");
+            return "create topic " + create.name() + ", partitions " + create.partitions() + ", replication factor "
+                    + create.replicationFactor() + (create.assignment().isEmpty() ? "" : ", manual assignment");
         }
         if (request instanceof ControllerCommand.AlterTopic alter) {
-            return "alter topic " + alter.name() + (alter.settings().isEmpty() ? "" : ", " + new TreeMap<>(alter.settings())) + (alter.reset().isEmpty() ? "" : ", reset " + alter.reset()) + (alter.partitions() == 0 ? "" : ", partitions " + alter.partitions()) + (alter.assignment().isEmpty() ? "" : ", manual assignment");
+            return "alter topic " + alter.name()
+                    + (alter.settings().isEmpty() ? "" : ", " + new TreeMap<>(alter.settings()))
+                    + (alter.reset().isEmpty() ? "" : ", reset " + alter.reset())
+                    + (alter.partitions() == 0 ? "" : ", partitions " + alter.partitions())
+                    + (alter.assignment().isEmpty() ? "" : ", manual assignment");
         }
         if (request instanceof ControllerCommand.DeleteTopic delete) {
             return "delete topic " + delete.name();
@@ -64,7 +69,8 @@ public final class DecisionLog {
                             .collect(Collectors.joining(", "));
         }
         if (request instanceof ControllerCommand.SetReplicationFactor set) {
-            return (set.dryRun() ? "dry run: " : "") + "topic " + set.topic() + ": set replication factor to " + set.replicationFactor();
+            return (set.dryRun() ? "dry run: " : "") + "topic " + set.topic() + ": set replication factor to "
+                    + set.replicationFactor();
         }
         if (request instanceof ControllerCommand.SetBrokerState set) {
             return (set.dryRun() ? "dry run: " : "") + "broker " + set.brokerId() + ": set state to " + set.state();
@@ -92,6 +98,11 @@ public final class DecisionLog {
     /** Describes the first few reassignments and their reasons. */
     public static String describe(List<PlannedReassignment> moves) {
         int more = moves.size() - LISTED_REASSIGNMENTS_MAX;
-        return moves.size() + " to reassign" + moves.stream().limit(LISTED_REASSIGNMENTS_MAX).map(PlannedReassignment::toString).collect(Collectors.joining("; ", moves.isEmpty() ? "" : ": ", "")) + (more > 0 ? "; and " + more + " more" : "");
+        return moves.size() + " to reassign"
+                + moves.stream()
+                        .limit(LISTED_REASSIGNMENTS_MAX)
+                        .map(PlannedReassignment::toString)
+                        .collect(Collectors.joining("; ", moves.isEmpty() ? "" : ": ", ""))
+                + (more > 0 ? "; and " + more + " more" : "");
     }
 }

@@ -30,7 +30,8 @@ public record BalancerSettings(
     public BalancerSettings {
         if (!(threshold > 0 && threshold <= 10) || movesMax < 1) {
             throw new IllegalArgumentException(
-                    "threshold must be above 0 and at most 10, and movesMax at least 1, but they are " + threshold + " and " + movesMax);
+                    "threshold must be above 0 and at most 10, and movesMax at least 1, but they are " + threshold
+                            + " and " + movesMax);
         }
     }
 

@@ -111,7 +111,12 @@ public final class LeaderBalancer {
                 unbalanced = imbalance() > settings.threshold() * BalancerSettings.STOP_FRACTION;
             }
         }
-        return new Plan(moves, Optional.empty(), before, relativeToMean(), history.afterCycle(unbalanced, cooldownCutoffMillis));
+        return new Plan(
+                moves,
+                Optional.empty(),
+                before,
+                relativeToMean(),
+                history.afterCycle(unbalanced, cooldownCutoffMillis));
     }
 
     // Blocking conditions
@@ -150,8 +155,7 @@ public final class LeaderBalancer {
     /** Returns the brokers that host at least one replica. */
     private NavigableSet<Integer> brokersWithReplicas() {
         NavigableSet<Integer> brokersWithReplicas = new TreeSet<>();
-        input.metadata().topics().values().forEach(topic -> topic.partitions()
-                .forEach(brokersWithReplicas::addAll));
+        input.metadata().topics().values().forEach(topic -> topic.partitions().forEach(brokersWithReplicas::addAll));
         return brokersWithReplicas;
     }
 
@@ -193,15 +197,15 @@ public final class LeaderBalancer {
                     List<Integer> targets = topic.replicas(partition).stream()
                             .filter(targetReplicas::contains)
                             .toList();
-                    movable.add(new Candidate(topic.name(), id, known.broker(), targets, targetReplicas.get(0), weight));
+                    movable.add(
+                            new Candidate(topic.name(), id, known.broker(), targets, targetReplicas.get(0), weight));
                 }
             }
         }
     }
 
     private double capacityOf(int broker) {
-        return input
-                .metadata()
+        return input.metadata()
                 .broker(broker)
                 .map(BrokerRegistration::capacity)
                 .orElse(BrokerRegistration.DEFAULT_CAPACITY);
@@ -210,8 +214,7 @@ public final class LeaderBalancer {
     /** Returns the mean load per unit of capacity. */
     private double mean() {
         double all = loads.values().stream().mapToDouble(Double::doubleValue).sum();
-        double capacity =
-                loads.keySet().stream().mapToDouble(this::capacityOf).sum();
+        double capacity = loads.keySet().stream().mapToDouble(this::capacityOf).sum();
         return loads.isEmpty() ? 0 : all / capacity;
     }
 

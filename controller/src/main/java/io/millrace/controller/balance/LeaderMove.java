@@ -8,6 +8,7 @@ public record LeaderMove(String topic, long topicId, int partition, int from, in
 
     @Override
     public String toString() {
-        return "transfer leadership of " + topic + "-" + partition + (from == to ? "" : " from broker " + from) + " to broker " + to;
+        return "transfer leadership of " + topic + "-" + partition + (from == to ? "" : " from broker " + from)
+                + " to broker " + to;
     }
 }

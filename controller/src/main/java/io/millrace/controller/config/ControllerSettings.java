@@ -50,7 +50,11 @@ public record ControllerSettings(
      * @param quorumSize the number of metadata voters that the controller promotes brokers up to
      */
     public record ReassignmentSettings(
-            Duration checkInterval, int perBrokerMax, Duration replacementDelay, boolean autoRebalance, int quorumSize) {
+            Duration checkInterval,
+            int perBrokerMax,
+            Duration replacementDelay,
+            boolean autoRebalance,
+            int quorumSize) {
         /**
          * Validates the settings.
          *

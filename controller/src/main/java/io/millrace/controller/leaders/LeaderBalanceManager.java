@@ -1,19 +1,19 @@
 package io.millrace.controller.leaders;
 
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
-import io.millrace.controller.Controller;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.controller.Controller;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.balance.BalanceHistory;
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.BalancerSettings;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LeaderBalancer;
 import io.millrace.controller.balance.LeaderMove;
 import io.millrace.controller.balance.LoadReport;
 import io.millrace.controller.balance.PartitionId;
-import io.millrace.controller.balance.BalancerInput;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.routing.PeerRouter;
@@ -115,9 +115,7 @@ public final class LeaderBalanceManager {
         history = plan.history();
         status = plan.blockedReason().isPresent()
                 ? "waits: " + plan.blockedReason().get()
-                : (plan.moves().isEmpty()
-                                ? "balanced"
-                                : "moves " + plan.moves().size() + " leaders")
+                : (plan.moves().isEmpty() ? "balanced" : "moves " + plan.moves().size() + " leaders")
                         + describeFullDisks(balancerInput(metadata, live));
         enqueue(metadata, plan.moves());
     }
@@ -125,7 +123,8 @@ public final class LeaderBalanceManager {
     private static String describeFullDisks(BalancerInput input) {
         return input.brokersWithFullDisk().isEmpty()
                 ? ""
-                : ", except for brokers " + input.brokersWithFullDisk() + ", which lead no partitions while their disks are full";
+                : ", except for brokers " + input.brokersWithFullDisk()
+                        + ", which lead no partitions while their disks are full";
     }
 
     private void trackBrokerChanges(ClusterMetadata metadata, LiveBrokers live) {
@@ -152,8 +151,8 @@ public final class LeaderBalanceManager {
     private void enqueue(ClusterMetadata metadata, List<LeaderMove> moves) {
         for (LeaderMove move : moves) {
             metadata.topic(move.topic())
-                    .ifPresent(topic ->
-                            queued.add(new Transfer(topic, move, actor.getSystem().ignoreRef())));
+                    .ifPresent(topic -> queued.add(
+                            new Transfer(topic, move, actor.getSystem().ignoreRef())));
         }
         startQueued();
     }
@@ -253,7 +252,8 @@ public final class LeaderBalanceManager {
         history = history.withMoved(new PartitionId(move.topicId(), move.partition()), nowMillis.getAsLong());
         outcomeLog.add(
                 move + ": " + move.reason(),
-                failure.map(reason -> "broker " + move.to() + ": " + reason.text()).orElse("done"));
+                failure.map(reason -> "broker " + move.to() + ": " + reason.text())
+                        .orElse("done"));
         done.replyTo.tell(
                 failure.isPresent()
                         ? new ControllerReply.LeaderNotTransferred(

@@ -8,10 +8,10 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.raft.routing.PeerRouter;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.TransferFailure;
 import java.time.Duration;
 import java.util.List;
@@ -139,12 +139,16 @@ public final class LeaderTransferActor extends AbstractBehavior<LeaderTransferAc
             return this; // a late reply from an earlier attempt
         } else if (reply instanceof PartitionReply.LeadershipTransferred) {
             return finish(Optional.empty());
-        } else if (reply instanceof PartitionReply.TransferFailed rejection && rejection.reason() == TransferFailure.BEHIND) {
+        } else if (reply instanceof PartitionReply.TransferFailed rejection
+                && rejection.reason() == TransferFailure.BEHIND) {
             lastFailure = TransferFailure.BEHIND;
             retryLater(currentBroker);
             return this;
         } else if (reply instanceof PartitionReply.TransferFailed rejection) {
-            return finish(rejection.reason() == TransferFailure.ALREADY_LEADER ? Optional.empty() : Optional.of(rejection.reason()));
+            return finish(
+                    rejection.reason() == TransferFailure.ALREADY_LEADER
+                            ? Optional.empty()
+                            : Optional.of(rejection.reason()));
         }
         lastFailure = TransferFailure.NO_LEADER;
         if (reply instanceof PartitionReply.NotLeader rejection

@@ -292,8 +292,8 @@ public record ClusterMetadata(
         Optional<String> problem = command.added().isEmpty()
                 ? Optional.empty()
                 : validatePartitionCount(altered.partitionCount())
-                        .or(() ->
-                                validateAssignment(topic.partitionCount(), command.added(), topic.targetReplicationFactor()));
+                        .or(() -> validateAssignment(
+                                topic.partitionCount(), command.added(), topic.targetReplicationFactor()));
         return problem.isPresent()
                 ? reject(new MetadataResult.Invalid(problem.get()))
                 : new Applied(with(altered), new MetadataResult.TopicAltered(altered));
@@ -328,7 +328,9 @@ public record ClusterMetadata(
             if (problem.isPresent()) {
                 return reject(new MetadataResult.Invalid("topic " + requested.topic() + ": " + problem.get()));
             }
-            targetsByTopic.computeIfAbsent(requested.topic(), unused -> new ArrayList<>()).add(requested);
+            targetsByTopic
+                    .computeIfAbsent(requested.topic(), unused -> new ArrayList<>())
+                    .add(requested);
         }
         NavigableMap<String, TopicMetadata> after = new TreeMap<>(topics);
         targetsByTopic.forEach((name, ofTopic) ->

@@ -147,8 +147,8 @@ public record TopicMetadata(
      */
     public int replicasMin() {
         return IntStream.range(0, partitionCount())
-                .map(partition ->
-                        Math.min(replicas(partition).size(), targetReplicas(partition).size()))
+                .map(partition -> Math.min(
+                        replicas(partition).size(), targetReplicas(partition).size()))
                 .min()
                 .orElse(replicationFactor);
     }

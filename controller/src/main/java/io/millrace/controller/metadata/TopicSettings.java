@@ -213,7 +213,8 @@ public record TopicSettings(
                 "unknown topic setting " + name + "; valid settings are " + String.join(", ", NAMES));
     }
 
-    private static PlainRecordCompression plainRecordCompression(Map<String, String> remaining, CompressionTypes allowed) {
+    private static PlainRecordCompression plainRecordCompression(
+            Map<String, String> remaining, CompressionTypes allowed) {
         String threshold = remaining.remove(COMPRESSION_THRESHOLD);
         int thresholdBytes = threshold == null
                 ? PlainRecordCompression.DEFAULT.thresholdBytes()
@@ -262,8 +263,10 @@ public record TopicSettings(
                     FLUSH_INTERVAL + " applies only to " + FLUSH_POLICY + " interval, not " + policy);
         }
         if (isInterval) {
-            return FlushPolicy.every(
-                    parseNumber(FLUSH_INTERVAL, removeOrDefault(remaining, FLUSH_INTERVAL, "" + DEFAULT_FLUSH_INTERVAL), FLUSH_INTERVAL_MAX));
+            return FlushPolicy.every(parseNumber(
+                    FLUSH_INTERVAL,
+                    removeOrDefault(remaining, FLUSH_INTERVAL, "" + DEFAULT_FLUSH_INTERVAL),
+                    FLUSH_INTERVAL_MAX));
         } else if (policy.equals(nameOf(FlushPolicy.When.OS))) {
             return FlushPolicy.OS;
         } else if (policy.equals(nameOf(FlushPolicy.When.COMMIT))) {
@@ -311,7 +314,8 @@ public record TopicSettings(
     /** Returns why these settings are invalid for this replication factor, or empty if they are valid. */
     public Optional<String> validateReplicationFactor(int replicationFactor) {
         return minInSyncReplicas > replicationFactor
-                ? Optional.of(MIN_IN_SYNC + " is " + minInSyncReplicas + ", which exceeds the replication factor of " + replicationFactor)
+                ? Optional.of(MIN_IN_SYNC + " is " + minInSyncReplicas + ", which exceeds the replication factor of "
+                        + replicationFactor)
                 : Optional.empty();
     }
 

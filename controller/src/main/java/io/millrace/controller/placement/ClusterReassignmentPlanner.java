@@ -59,7 +59,8 @@ public final class ClusterReassignmentPlanner {
     private final List<PlannedReassignment> moves = new ArrayList<>();
     private final List<BlockedPartition> blocked = new ArrayList<>();
 
-    private ClusterReassignmentPlanner(ClusterMetadata metadata, Set<Integer> alive, Set<Integer> full, Set<Integer> lost) {
+    private ClusterReassignmentPlanner(
+            ClusterMetadata metadata, Set<Integer> alive, Set<Integer> full, Set<Integer> lost) {
         this.metadata = metadata;
         this.alive = alive;
         this.full = full;
@@ -179,7 +180,8 @@ public final class ClusterReassignmentPlanner {
             boolean isInProgress = metadata.topic(move.topic())
                     .flatMap(topic -> topic.target(move.partition()))
                     .isPresent();
-            if (isInProgress || affected.stream().allMatch(broker -> inProgressCounts.getOrDefault(broker, 0) < perBroker)) {
+            if (isInProgress
+                    || affected.stream().allMatch(broker -> inProgressCounts.getOrDefault(broker, 0) < perBroker)) {
                 affected.forEach(broker -> inProgressCounts.merge(broker, 1, Integer::sum));
                 selected.add(move);
             }
@@ -234,8 +236,8 @@ public final class ClusterReassignmentPlanner {
 
     private boolean shouldRevert(TopicMetadata topic, int partition) {
         return topic.reassignment(partition)
-                        .filter(reassignment ->
-                                reassignment.cause() == ReassignmentCause.BROKER_LOST || reassignment.cause() == ReassignmentCause.DRAIN)
+                        .filter(reassignment -> reassignment.cause() == ReassignmentCause.BROKER_LOST
+                                || reassignment.cause() == ReassignmentCause.DRAIN)
                         .flatMap(Reassignment::target)
                         .filter(target -> !Set.copyOf(target).equals(Set.copyOf(topic.replicas(partition))))
                         .isPresent()
@@ -257,7 +259,9 @@ public final class ClusterReassignmentPlanner {
                 Optional<Integer> replacement = bestCandidate(to);
                 if (replacement.isEmpty()) {
                     blocked.add(new BlockedPartition(
-                            name, targetReplicas.size() + " replicas are needed, but no broker can replace broker " + broker));
+                            name,
+                            targetReplicas.size() + " replicas are needed, but no broker can replace broker "
+                                    + broker));
                 } else {
                     to.set(position, replacement.get());
                     vacated.add(broker);
@@ -281,7 +285,8 @@ public final class ClusterReassignmentPlanner {
 
     private static boolean isRequested(TopicMetadata topic, int partition) {
         return topic.reassignment(partition)
-                .filter(reassignment -> reassignment.target().isPresent() && reassignment.cause() == ReassignmentCause.REQUESTED)
+                .filter(reassignment ->
+                        reassignment.target().isPresent() && reassignment.cause() == ReassignmentCause.REQUESTED)
                 .isPresent();
     }
 
@@ -314,7 +319,8 @@ public final class ClusterReassignmentPlanner {
     }
 
     private void add(TopicMetadata topic, int partition, List<Integer> to, ReassignmentCause cause, String reason) {
-        moves.add(new PlannedReassignment(topic.name(), topic.id(), partition, topic.targetReplicas(partition), to, cause, reason));
+        moves.add(new PlannedReassignment(
+                topic.name(), topic.id(), partition, topic.targetReplicas(partition), to, cause, reason));
     }
 
     /** Formats {@code broker 3 is} or {@code brokers 3, 4 are}. */

@@ -74,9 +74,8 @@ final class PreferredLeaders {
         partitions.add(replicas.clone());
         Chain chain = chainFrom(replicas);
         List<LeaderChange> changes = shift(chain);
-        int leader = changes.isEmpty()
-                ? chain.end
-                : changes.get(changes.size() - 1).from();
+        int leader =
+                changes.isEmpty() ? chain.end : changes.get(changes.size() - 1).from();
         setLeader(partitions.size() - 1, leader);
     }
 

@@ -226,7 +226,8 @@ public final class ReplicaBalancer {
                         partition,
                         from.get(),
                         to.get(),
-                        "rack " + from.get().rack.orElse("") + " has two of its replicas and rack " + to.get().rack.orElse("") + " has none"));
+                        "rack " + from.get().rack.orElse("") + " has two of its replicas and rack "
+                                + to.get().rack.orElse("") + " has none"));
             }
         }
     }
@@ -254,13 +255,17 @@ public final class ReplicaBalancer {
         while (!chain.isEmpty() && chain.stream().allMatch(change -> changedPartitions.add(change.partition()))) {
             BrokerUsage source = brokers.get(chain.get(chain.size() - 1).from());
             BrokerUsage destination = brokers.get(chain.get(0).to());
-            String reason = "broker " + source.id + " is the preferred leader of " + source.preferred + " partitions, broker " + destination.id + " of " + destination.preferred + "; no data is copied";
+            String reason = "broker " + source.id + " is the preferred leader of " + source.preferred
+                    + " partitions, broker " + destination.id + " of " + destination.preferred + "; no data is copied";
             for (PreferredLeaders.LeaderChange change : chain) {
                 if (moves.size() == movesMax) {
                     return;
                 }
                 moves.add(reorder(
-                        partitions.get(change.partition()), brokers.get(change.from()), brokers.get(change.to()), reason));
+                        partitions.get(change.partition()),
+                        brokers.get(change.from()),
+                        brokers.get(change.to()),
+                        reason));
             }
             chain = leaders.next();
         }
@@ -291,9 +296,8 @@ public final class ReplicaBalancer {
         byLoad.sort(Comparator.comparingDouble(BrokerUsage::relativeLoad).thenComparing(BrokerUsage::id));
         for (int from = byLoad.size() - 1; from > 0; from--) {
             for (int to = 0; to < from; to++) {
-                Optional<Step> step = full.contains(byLoad.get(to).id)
-                        ? Optional.empty()
-                        : best(byLoad.get(from), byLoad.get(to));
+                Optional<Step> step =
+                        full.contains(byLoad.get(to).id) ? Optional.empty() : best(byLoad.get(from), byLoad.get(to));
                 if (step.isPresent()) {
                     return step;
                 }
@@ -314,11 +318,13 @@ public final class ReplicaBalancer {
                 continue;
             }
             // This is half the reduction in the sum of squares.
-            double gain =
-                    weight * (from.relativeLoad() - to.relativeLoad() - weight * (1 / from.capacity + 1 / to.capacity) / 2);
+            double gain = weight
+                    * (from.relativeLoad() - to.relativeLoad() - weight * (1 / from.capacity + 1 / to.capacity) / 2);
             boolean isPreferredLeader = partition.replicas().get(0) == from.id;
             boolean balancesLeaders = isPreferredLeader == (from.preferredWith(0) > to.preferredWith(1));
-            if (best == null || gain > best.gain() || (gain == best.gain() && balancesLeaders && !best.balancesLeaders())) {
+            if (best == null
+                    || gain > best.gain()
+                    || (gain == best.gain() && balancesLeaders && !best.balancesLeaders())) {
                 best = new Step(from, to, partition, gain, balancesLeaders);
             }
         }
@@ -386,12 +392,7 @@ public final class ReplicaBalancer {
         NavigableMap<Integer, Share> shares = new TreeMap<>();
         usageByBroker.forEach((id, usage) -> shares.put(
                 id,
-                new Share(
-                        usage.replicas,
-                        usage.preferred,
-                        usage.bytesInPerSecond,
-                        usage.sizeBytes,
-                        relative(usage))));
+                new Share(usage.replicas, usage.preferred, usage.bytesInPerSecond, usage.sizeBytes, relative(usage))));
         return shares;
     }
 }

@@ -1,8 +1,8 @@
 package io.millrace.controller.placement;
 
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.balance.PartitionLoad;
-import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.metadata.TopicMetadata;
 import java.util.HashMap;
 import java.util.Map;
@@ -29,7 +29,8 @@ public final class ReplicaWeights {
     private final Map<PartitionId, Double> byPartition;
     private final double mean;
 
-    private ReplicaWeights(Map<PartitionId, BalancerInput.LeaderReport> reports, Map<PartitionId, Double> byPartition, double mean) {
+    private ReplicaWeights(
+            Map<PartitionId, BalancerInput.LeaderReport> reports, Map<PartitionId, Double> byPartition, double mean) {
         this.reports = reports;
         this.byPartition = byPartition;
         this.mean = mean;

@@ -1,6 +1,5 @@
 package io.millrace.controller.quorum;
 
-import io.millrace.partition.serialization.SerialName;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -12,25 +11,26 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
+import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.LogClosedException;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.snapshot.Snapshot;
-import io.millrace.partition.serialization.JacksonSerializable;
-import io.millrace.partition.replica.LeadershipTransfer;
-import io.millrace.partition.raft.runtime.JournalOutOfSpace;
-import io.millrace.partition.raft.log.LogCorruption;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.JournalOutOfSpace;
 import io.millrace.partition.raft.runtime.RaftCommand;
 import io.millrace.partition.raft.runtime.RaftEvent;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
-import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.replica.LeadershipTransfer;
 import io.millrace.partition.replica.PendingStatusRequests;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -392,8 +392,9 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
         getContext()
                 .pipeToSelf(
                         log.read(applied + 1, commitTracker.commitIndex(), READ_BYTES_MAX),
-                        (entries, failure) ->
-                                failure == null ? new EntriesRead(generation, entries) : new ReadFailed(generation, failure));
+                        (entries, failure) -> failure == null
+                                ? new EntriesRead(generation, entries)
+                                : new ReadFailed(generation, failure));
     }
 
     private Behavior<ReplicaMessage> onEntriesRead(EntriesRead read) {

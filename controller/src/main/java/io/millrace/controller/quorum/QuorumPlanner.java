@@ -1,7 +1,7 @@
 package io.millrace.controller.quorum;
 
-import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerResult.Respond;
 import io.millrace.controller.api.ControllerResult.Submit;
 import io.millrace.controller.metadata.BrokerRegistration;
@@ -104,7 +104,8 @@ public final class QuorumPlanner {
                 .filter(voter -> live.contains(voter) && !metadata.draining().contains(voter))
                 .toList();
         return target.contains(broker) && left.size() <= target.size() / 2
-                ? Optional.of("without it, only " + left + " of the metadata voters " + target + " would be left, which is not a majority; start or undrain the others, or add a broker first")
+                ? Optional.of("without it, only " + left + " of the metadata voters " + target
+                        + " would be left, which is not a majority; start or undrain the others, or add a broker first")
                 : Optional.empty();
     }
 

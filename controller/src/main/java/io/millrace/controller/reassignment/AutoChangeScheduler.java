@@ -1,8 +1,8 @@
 package io.millrace.controller.reassignment;
 
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.liveness.BrokerDowntimeTracker;
 import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.BrokerDowntimeTracker;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import java.time.Duration;

@@ -1,13 +1,13 @@
 package io.millrace.controller.reassignment;
 
-import io.millrace.controller.quorum.QuorumPlanner;
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.config.ControllerSettings;
 import io.millrace.controller.api.DecisionLog;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
-import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ClusterReassignmentPlanner;
+import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.controller.quorum.QuorumPlanner;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -41,12 +41,13 @@ public final class AutoReassignments {
                             + voters.get().target(),
                     voters.get()));
         }
-        List<PlannedReassignment> all =
-                ClusterReassignmentPlanner.plan(metadata, live.ids(), live.full(), lost).moves();
+        List<PlannedReassignment> all = ClusterReassignmentPlanner.plan(metadata, live.ids(), live.full(), lost)
+                .moves();
         if (all.isEmpty()) {
             all = balance.next(metadata, live);
         }
-        List<PlannedReassignment> moves = ClusterReassignmentPlanner.startable(all, metadata, live.ids(), limits.perBrokerMax());
+        List<PlannedReassignment> moves =
+                ClusterReassignmentPlanner.startable(all, metadata, live.ids(), limits.perBrokerMax());
         if (!moves.isEmpty()) {
             return Optional.of(new Step(
                     DecisionLog.describe(moves),

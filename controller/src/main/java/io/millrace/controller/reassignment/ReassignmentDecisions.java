@@ -1,22 +1,22 @@
 package io.millrace.controller.reassignment;
 
-import io.millrace.controller.quorum.QuorumPlanner;
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerResult.Respond;
 import io.millrace.controller.api.ControllerResult.Submit;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
-import io.millrace.controller.placement.ReplicaBalancer;
-import io.millrace.controller.placement.PlannedReassignment;
 import io.millrace.controller.placement.ClusterReassignmentPlanner;
+import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.ReplicaWeights;
+import io.millrace.controller.quorum.QuorumPlanner;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -88,7 +88,8 @@ public final class ReassignmentDecisions {
             }
             List<Integer> to =
                     destination.brokers().isEmpty() ? topic.replicas(destination.partition()) : destination.brokers();
-            if (!to.equals(topic.targetReplicas(destination.partition())) || (explicit && hasAutomaticReassignment(topic, destination))) {
+            if (!to.equals(topic.targetReplicas(destination.partition()))
+                    || (explicit && hasAutomaticReassignment(topic, destination))) {
                 moves.add(new PlannedReassignment(
                         topic.name(),
                         topic.id(),
@@ -115,12 +116,13 @@ public final class ReassignmentDecisions {
         if (topic.isEmpty()) {
             return new Respond(new ControllerReply.UnknownTopic(request.topic()));
         }
-        int brokers = ClusterReassignmentPlanner.candidates(metadata, live.ids()).size();
+        int brokers =
+                ClusterReassignmentPlanner.candidates(metadata, live.ids()).size();
         if (request.replicationFactor() < 1 || request.replicationFactor() > brokers) {
             return new Respond(new ControllerReply.InvalidReplicationFactor(request.replicationFactor(), brokers));
         }
-        List<List<Integer>> resized =
-                ClusterReassignmentPlanner.resized(metadata, live.ids(), live.full(), topic.get(), request.replicationFactor());
+        List<List<Integer>> resized = ClusterReassignmentPlanner.resized(
+                metadata, live.ids(), live.full(), topic.get(), request.replicationFactor());
         List<ControllerCommand.Destination> destinations = IntStream.range(0, resized.size())
                 .mapToObj(partition ->
                         new ControllerCommand.Destination(topic.get().name(), partition, resized.get(partition)))
@@ -160,13 +162,16 @@ public final class ReassignmentDecisions {
                         .filter(target -> !target.equals(destination.brokers()))
                         .isPresent())
                 .filter(existing -> existing.cause() != ReassignmentCause.BALANCE)
-                .map(existing -> new ControllerReply.Refused(topic.name() + "-" + destination.partition() + " is already being reassigned to " + PlannedReassignment.ids(existing.target().orElseThrow()) + switch (existing.cause()) {
-                            case DRAIN -> " because a broker is draining";
-                            case BROKER_LOST -> " because a broker is lost";
-                            case CLUSTER_GROWTH -> " because the cluster has grown";
-                            case REQUESTED, BALANCE -> "";
-                        }
-                        + "; cancel that reassignment first, or replace it (--replace)"));
+                .map(existing -> new ControllerReply.Refused(
+                        topic.name() + "-" + destination.partition() + " is already being reassigned to "
+                                + PlannedReassignment.ids(existing.target().orElseThrow())
+                                + switch (existing.cause()) {
+                                    case DRAIN -> " because a broker is draining";
+                                    case BROKER_LOST -> " because a broker is lost";
+                                    case CLUSTER_GROWTH -> " because the cluster has grown";
+                                    case REQUESTED, BALANCE -> "";
+                                }
+                                + "; cancel that reassignment first, or replace it (--replace)"));
     }
 
     private static Optional<ControllerReply> validateCancellation(TopicMetadata topic, int partition) {
@@ -198,7 +203,9 @@ public final class ReassignmentDecisions {
         }
         List<Integer> replicas = topic.replicas(destination.partition());
         if (!live.containsMajorityOf(replicas)) {
-            return Optional.of(new ControllerReply.Refused(name + " cannot be reassigned because a majority of its brokers " + replicas + " is unreachable; start them first"));
+            return Optional.of(
+                    new ControllerReply.Refused(name + " cannot be reassigned because a majority of its brokers "
+                            + replicas + " is unreachable; start them first"));
         }
         return TopicSettings.of(topic.settings())
                 .validateReplicationFactor(destination.brokers().size())
@@ -219,7 +226,8 @@ public final class ReassignmentDecisions {
                 new MetadataCommand.SetBrokerState(metadata.controllerEpoch(), broker, request.state());
         ClusterMetadata marked =
                 metadata.apply(metadata.appliedIndex() + 1, command).next();
-        ClusterReassignmentPlanner.Plan moves = ClusterReassignmentPlanner.plan(marked, live.ids(), live.full(), Set.of());
+        ClusterReassignmentPlanner.Plan moves =
+                ClusterReassignmentPlanner.plan(marked, live.ids(), live.full(), Set.of());
         if (request.state() == BrokerState.DRAINING) {
             List<ClusterReassignmentPlanner.BlockedPartition> blocked = new ArrayList<>(moves.blocked());
             blocked.removeAll(ClusterReassignmentPlanner.plan(metadata, live.ids(), live.full(), Set.of())
@@ -244,8 +252,9 @@ public final class ReassignmentDecisions {
      */
     private static String describeBlocked(List<ClusterReassignmentPlanner.BlockedPartition> blocked) {
         Map<String, List<String>> partitions = new LinkedHashMap<>();
-        blocked.forEach(one ->
-                partitions.computeIfAbsent(one.reason(), key -> new ArrayList<>()).add(one.partition()));
+        blocked.forEach(one -> partitions
+                .computeIfAbsent(one.reason(), key -> new ArrayList<>())
+                .add(one.partition()));
         return partitions.entrySet().stream()
                 .map(reason -> abbreviate(reason.getValue()) + ": " + reason.getKey())
                 .collect(Collectors.joining("; "));
@@ -257,7 +266,8 @@ public final class ReassignmentDecisions {
                 + (more > 0 ? " and " + more + " more" : "");
     }
 
-    public ControllerResult unregister(ControllerCommand.UnregisterBroker request, ClusterMetadata metadata, LiveBrokers live) {
+    public ControllerResult unregister(
+            ControllerCommand.UnregisterBroker request, ClusterMetadata metadata, LiveBrokers live) {
         int broker = request.brokerId();
         if (metadata.broker(broker).isEmpty()) {
             return new Respond(new ControllerReply.UnknownBroker(broker));
@@ -283,7 +293,9 @@ public final class ReassignmentDecisions {
                         metadata.appliedIndex() + 1,
                         new MetadataCommand.ReassignPartitions(
                                 metadata.controllerEpoch(),
-                                moves.stream().map(PlannedReassignment::toTarget).toList()))
+                                moves.stream()
+                                        .map(PlannedReassignment::toTarget)
+                                        .toList()))
                 .next();
         ReplicaWeights now = weights.get();
         return new ControllerReply.MovePlan(

@@ -1,18 +1,18 @@
 package io.millrace.controller.reassignment;
 
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.Controller;
+import io.millrace.controller.api.ControllerCommand;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.metadata.Reassignment;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.ReplicaWeights;
 import java.util.ArrayList;
 import java.util.List;
@@ -68,7 +68,10 @@ public final class ReplicaBalanceManager {
     /** Returns a human-readable status. */
     public String status(ClusterMetadata metadata) {
         return metadata.rebalancing()
-                ? "rebalancing" + blockedReason.map(reason -> ", but blocked: " + reason).orElse("")
+                ? "rebalancing"
+                        + blockedReason
+                                .map(reason -> ", but blocked: " + reason)
+                                .orElse("")
                 : blockedReason.map(reason -> "waits: " + reason).orElse(balanceStatus);
     }
 
@@ -136,7 +139,9 @@ public final class ReplicaBalanceManager {
         int limit =
                 settings.get().perBrokerMax() * Math.max(1, metadata.brokers().size());
         ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.full(), weights.get(), limit);
-        isDone = rollbacks.isEmpty() && plan.blockedReason().isEmpty() && plan.moves().isEmpty();
+        isDone = rollbacks.isEmpty()
+                && plan.blockedReason().isEmpty()
+                && plan.moves().isEmpty();
         return plan.moves();
     }
 
@@ -169,6 +174,7 @@ public final class ReplicaBalanceManager {
     }
 
     private static boolean isActiveRebalance(Reassignment reassignment) {
-        return reassignment.cause() == ReassignmentCause.BALANCE && reassignment.target().isPresent();
+        return reassignment.cause() == ReassignmentCause.BALANCE
+                && reassignment.target().isPresent();
     }
 }

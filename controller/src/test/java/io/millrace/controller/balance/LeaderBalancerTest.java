@@ -56,7 +56,8 @@ class LeaderBalancerTest {
         assertThat(first.moves().get(0).reason())
                 .isEqualTo("broker 1 is at 150% of the mean load, broker 2 at 0% (preferred leader)");
 
-        LeaderBalancer.Plan manual = LeaderBalancer.plan(cluster.balancerInput(id -> 0), SETTLED, SETTINGS.forManualRebalance());
+        LeaderBalancer.Plan manual =
+                LeaderBalancer.plan(cluster.balancerInput(id -> 0), SETTLED, SETTINGS.forManualRebalance());
         manual.moves().forEach(cluster::applyTransfer);
         assertThat(cluster.leaderCounts()).isEqualTo(Map.of(1, 8, 2, 8, 3, 8));
         assertThat(cluster.leaders).allSatisfy((id, leader) -> assertThat(leader)
@@ -149,7 +150,9 @@ class LeaderBalancerTest {
                 now.reports(),
                 now.nowMillis());
 
-        LeaderBalancer.plan(uneven, SETTLED, SETTINGS.forManualRebalance()).moves().forEach(cluster::applyTransfer);
+        LeaderBalancer.plan(uneven, SETTLED, SETTINGS.forManualRebalance())
+                .moves()
+                .forEach(cluster::applyTransfer);
 
         assertThat(cluster.leaderCounts()).isEqualTo(Map.of(1, 3, 2, 3, 3, 6));
     }
@@ -159,7 +162,8 @@ class LeaderBalancerTest {
         SimulatedLeaders cluster = new SimulatedLeaders(3, 12, 3);
         cluster.restart(2);
         BalancerInput now = cluster.balancerInput(id -> 0);
-        BalancerInput draining = new BalancerInput(now.metadata(), now.alive(), Set.of(2), now.reports(), now.nowMillis());
+        BalancerInput draining =
+                new BalancerInput(now.metadata(), now.alive(), Set.of(2), now.reports(), now.nowMillis());
         assertThat(plan(draining).moves()).allMatch(move -> move.to() != 2);
         assertThat(plan(draining).loads()).containsOnlyKeys(1, 3);
     }
@@ -184,8 +188,8 @@ class LeaderBalancerTest {
         cluster.restart(2);
         BalancerInput now = cluster.balancerInput(id -> 0);
 
-        BalancerInput brokerDown =
-                new BalancerInput(now.metadata(), new TreeSet<>(Set.of(1, 3)), Set.of(), now.reports(), now.nowMillis());
+        BalancerInput brokerDown = new BalancerInput(
+                now.metadata(), new TreeSet<>(Set.of(1, 3)), Set.of(), now.reports(), now.nowMillis());
         assertThat(plan(brokerDown).blockedReason()).contains("broker 2 cannot be reached");
 
         TreeMap<Integer, LoadReport> withoutOne = new TreeMap<>(now.reports());
@@ -268,8 +272,7 @@ class LeaderBalancerTest {
         // The predicted loads match the actual ones.
         LeaderBalancer.Plan next = plan(cluster.balancerInput(id -> load.getOrDefault(id, 0L)));
         plan.loadsAfter()
-                .forEach((broker, loads) ->
-                        assertThat(next.loads().get(broker)).isCloseTo(loads, within(1e-6)));
+                .forEach((broker, loads) -> assertThat(next.loads().get(broker)).isCloseTo(loads, within(1e-6)));
     }
 
     /**
@@ -295,8 +298,8 @@ class LeaderBalancerTest {
                 skew(cluster, mean, random);
             }
             // The noise that remains after smoothing over 30 seconds.
-            BalancerInput now =
-                    cluster.balancerInput(id -> Math.round(mean.getOrDefault(id, 0.0) * (0.9 + 0.2 * random.nextDouble())));
+            BalancerInput now = cluster.balancerInput(
+                    id -> Math.round(mean.getOrDefault(id, 0.0) * (0.9 + 0.2 * random.nextDouble())));
             LeaderBalancer.Plan plan = LeaderBalancer.plan(now, history, SETTINGS);
             history = plan.history();
             for (LeaderMove move : plan.moves()) {

@@ -37,12 +37,15 @@ class BrokerDowntimeTrackerTest {
         advance(1, 1, 2);
         nowMillis += 3_600_000;
         advance(1, 1, 2);
-        assertThat(tracker.downForAtLeast(BrokerDowntimeTracker.STEP_MILLIS_MAX)).containsExactly(3);
-        assertThat(tracker.downForAtLeast(BrokerDowntimeTracker.STEP_MILLIS_MAX + 1)).isEmpty();
+        assertThat(tracker.downForAtLeast(BrokerDowntimeTracker.STEP_MILLIS_MAX))
+                .containsExactly(3);
+        assertThat(tracker.downForAtLeast(BrokerDowntimeTracker.STEP_MILLIS_MAX + 1))
+                .isEmpty();
         nowMillis -= 7_200_000;
         advance(1, 1, 2);
         advance(2, 1, 2);
-        assertThat(tracker.downForAtLeast(BrokerDowntimeTracker.STEP_MILLIS_MAX + 2_000)).containsExactly(3);
+        assertThat(tracker.downForAtLeast(BrokerDowntimeTracker.STEP_MILLIS_MAX + 2_000))
+                .containsExactly(3);
     }
 
     @Test

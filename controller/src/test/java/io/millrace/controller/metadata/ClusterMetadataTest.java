@@ -432,8 +432,8 @@ class ClusterMetadataTest {
         BrokerRegistration reassigned = new BrokerRegistration(
                 1, "directory-1", new Endpoint("elsewhere", 1), new Endpoint("elsewhere", 2), Optional.empty());
 
-        ClusterMetadata metadata =
-                apply(cluster(1), new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.empty(), reassigned));
+        ClusterMetadata metadata = apply(
+                cluster(1), new MetadataCommand.RegisterBroker(1, Optional.of("c"), Optional.empty(), reassigned));
 
         assertThat(metadata.broker(1)).contains(reassigned);
     }

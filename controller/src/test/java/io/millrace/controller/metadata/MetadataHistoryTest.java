@@ -3,8 +3,8 @@ package io.millrace.controller.metadata;
 import static io.millrace.controller.Samples.broker;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.controller.Samples;
+import io.millrace.controller.quorum.MetadataCodec;
 import io.millrace.partition.raft.model.Payload;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -63,7 +63,8 @@ class MetadataHistoryTest {
                 case 24, 25 -> new MetadataCommand.AllocateProducerIds(epoch, brokerId);
                 case 26, 27, 28, 29, 30 ->
                     new MetadataCommand.ReassignPartitions(epoch, targets(random, name, topicId(name)));
-                case 31, 32, 33 -> new MetadataCommand.CompleteReassignments(epoch, completions(random, name, topicId(name)));
+                case 31, 32, 33 ->
+                    new MetadataCommand.CompleteReassignments(epoch, completions(random, name, topicId(name)));
                 case 34, 35 ->
                     new MetadataCommand.SetBrokerState(
                             epoch, broker, random.nextBoolean() ? BrokerState.DRAINING : BrokerState.ACTIVE);
@@ -164,7 +165,8 @@ class MetadataHistoryTest {
             applied.next()
                     .topics()
                     .values()
-                    .forEach(topic -> checkReassignments(before.topic(topic.name()).orElse(topic), topic));
+                    .forEach(topic ->
+                            checkReassignments(before.topic(topic.name()).orElse(topic), topic));
         }
 
         // Make sure that the generated histories are meaningful.
@@ -208,7 +210,8 @@ class MetadataHistoryTest {
             assertThat(after.targetReplicas(partition)).doesNotHaveDuplicates().isNotEmpty();
             if (before.id() == after.id() && before.hasPartition(partition)) {
                 assertThat(after.bootstrapReplicas(partition)).isEqualTo(before.bootstrapReplicas(partition));
-                assertThat(after.replicas(partition)).isIn(before.replicas(partition), before.targetReplicas(partition));
+                assertThat(after.replicas(partition))
+                        .isIn(before.replicas(partition), before.targetReplicas(partition));
             }
         }
     }

@@ -35,10 +35,13 @@ class TopicSettingsTest {
     void retentionCanBeLimited() {
         assertThat(TopicSettings.DEFAULT.retentionMillis()).isEmpty();
         assertThat(TopicSettings.DEFAULT.retentionBytes()).isEmpty();
-        TopicSettings parsedSettings = TopicSettings.of(Map.of("retention.ms", "60000", "retention.bytes", "unlimited"));
+        TopicSettings parsedSettings =
+                TopicSettings.of(Map.of("retention.ms", "60000", "retention.bytes", "unlimited"));
         assertThat(parsedSettings.retentionMillis()).hasValue(60_000);
         assertThat(parsedSettings.retentionBytes()).hasValue(TopicSettings.NO_LIMIT);
-        assertThat(parsedSettings.toMap()).containsEntry("retention.ms", "60000").containsEntry("retention.bytes", "unlimited");
+        assertThat(parsedSettings.toMap())
+                .containsEntry("retention.ms", "60000")
+                .containsEntry("retention.bytes", "unlimited");
     }
 
     @Test
@@ -121,7 +124,8 @@ class TopicSettingsTest {
         assertThat(two.minInSyncReplicas()).isEqualTo(2);
         assertThat(two.toMap()).containsEntry("min.insync.replicas", "2");
         assertThat(two.validateReplicationFactor(2)).isEmpty();
-        assertThat(two.validateReplicationFactor(1)).contains("min.insync.replicas is 2, which exceeds the replication factor of 1");
+        assertThat(two.validateReplicationFactor(1))
+                .contains("min.insync.replicas is 2, which exceeds the replication factor of 1");
         assertThat(TopicSettings.DEFAULT.validateReplicationFactor(1)).isEmpty();
     }
 
@@ -141,7 +145,8 @@ class TopicSettingsTest {
                 "retention.ms=-2                  | not -2; use -1 or unlimited for no limit",
                 "retention.ms=0                   | retention.ms must be a number from 1 to 9007199254740992, not 0",
                 "retention.bytes=1G               | not 1G",
-                "deduplication.window.records=1000001 | " + "deduplication.window.records must be a number from 1 to 1000000, not 1000001",
+                "deduplication.window.records=1000001 | "
+                        + "deduplication.window.records must be a number from 1 to 1000000, not 1000001",
                 "compression.types=lz5            | is some of none,gzip,snappy,lz4,zstd, separated by commas, not lz5",
                 "compression.types=lz4,           | not lz4,",
                 "min.insync.replicas=0            | min.insync.replicas must be a number from 1 to 100, not 0",

@@ -56,7 +56,8 @@ class ClusterReassignmentPlannerTest {
                         1, List.of(new PartitionReassigned(move.topic(), move.topicId(), move.partition(), index))));
     }
 
-    private static List<PlannedReassignment> startable(ClusterMetadata metadata, Set<Integer> alive, Set<Integer> lost) {
+    private static List<PlannedReassignment> startable(
+            ClusterMetadata metadata, Set<Integer> alive, Set<Integer> lost) {
         return ClusterReassignmentPlanner.startable(
                 ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost).moves(), metadata, alive, PER_BROKER);
     }
@@ -69,7 +70,7 @@ class ClusterReassignmentPlannerTest {
                         .moves())
                 .extracting(PlannedReassignment::toString)
                 .containsExactly(
-                        "t-1 from 3,1 to 4,1: broker 3 is drained", "t-2 from 2,3 to 2,4: broker 3 is drained");
+                        "t-1 from 3,1 to 4,1: broker 3 is draining", "t-2 from 2,3 to 2,4: broker 3 is draining");
     }
 
     @Test
@@ -83,7 +84,8 @@ class ClusterReassignmentPlannerTest {
         metadata = drain(metadata, 3);
         List<PlannedReassignment> startable = startable(metadata, Set.of(1, 2, 3, 4), Set.of());
         assertThat(startable).extracting(PlannedReassignment::to).containsExactly(List.of(1, 2, 4));
-        assertThat(startable(begin(metadata, startable), Set.of(1, 2, 3, 4), Set.of())).isEmpty();
+        assertThat(startable(begin(metadata, startable), Set.of(1, 2, 3, 4), Set.of()))
+                .isEmpty();
     }
 
     @Test
@@ -161,18 +163,23 @@ class ClusterReassignmentPlannerTest {
     @Test
     void partitionIsBlockedIfNoBrokerCanReplaceTheDrainingOne() {
         ClusterMetadata metadata = drain(withTopic(cluster(1, 2, 3), "t", List.of(List.of(1, 2, 3))), 3);
-        ClusterReassignmentPlanner.Plan plan = ClusterReassignmentPlanner.plan(metadata, Set.of(1, 2, 3), Set.of(), Set.of());
+        ClusterReassignmentPlanner.Plan plan =
+                ClusterReassignmentPlanner.plan(metadata, Set.of(1, 2, 3), Set.of(), Set.of());
         assertThat(plan.moves()).isEmpty();
         assertThat(plan.blocked())
-                .containsExactly(new ClusterReassignmentPlanner.BlockedPartition("t-0", "3 replicas are needed, but no broker can replace broker 3"));
+                .containsExactly(new ClusterReassignmentPlanner.BlockedPartition(
+                        "t-0", "3 replicas are needed, but no broker can replace broker 3"));
     }
 
     @Test
     void partitionWithoutALiveMajorityIsBlocked() {
         ClusterMetadata metadata = withTopic(cluster(1, 2, 3), "t", List.of(List.of(1, 2)));
-        ClusterReassignmentPlanner.Plan plan = ClusterReassignmentPlanner.plan(metadata, Set.of(1, 3), Set.of(), Set.of(2));
+        ClusterReassignmentPlanner.Plan plan =
+                ClusterReassignmentPlanner.plan(metadata, Set.of(1, 3), Set.of(), Set.of(2));
         assertThat(plan.moves()).isEmpty();
-        assertThat(plan.blocked()).containsExactly(new ClusterReassignmentPlanner.BlockedPartition("t-0", "a majority of its replicas is down"));
+        assertThat(plan.blocked())
+                .containsExactly(
+                        new ClusterReassignmentPlanner.BlockedPartition("t-0", "a majority of its replicas is down"));
     }
 
     @Test
@@ -183,12 +190,19 @@ class ClusterReassignmentPlannerTest {
                 .extracting(PlannedReassignment::toString)
                 .containsExactly("t-0 from 1,2,3 to 1,2,4: broker 3 is lost");
         ClusterMetadata reassigning = begin(metadata, moves);
-        assertThat(startable(reassigning, Set.of(1, 2, 4), Set.of(3))).as("in progress").isEmpty();
-        assertThat(startable(reassigning, Set.of(1, 2, 4), Set.of())).as("not back yet").isEmpty();
+        assertThat(startable(reassigning, Set.of(1, 2, 4), Set.of(3)))
+                .as("in progress")
+                .isEmpty();
+        assertThat(startable(reassigning, Set.of(1, 2, 4), Set.of()))
+                .as("not back yet")
+                .isEmpty();
 
         List<PlannedReassignment> rollbacks = startable(reassigning, Set.of(1, 2, 3, 4), Set.of());
-        assertThat(rollbacks).extracting(PlannedReassignment::toString).containsExactly("t-0 from 1,2,4 to 1,2,3: broker 3 is back");
-        assertThat(startable(begin(reassigning, rollbacks), Set.of(1, 2, 3, 4), Set.of())).isEmpty();
+        assertThat(rollbacks)
+                .extracting(PlannedReassignment::toString)
+                .containsExactly("t-0 from 1,2,4 to 1,2,3: broker 3 is back");
+        assertThat(startable(begin(reassigning, rollbacks), Set.of(1, 2, 3, 4), Set.of()))
+                .isEmpty();
         assertThat(startable(complete(reassigning, moves.get(0)), Set.of(1, 2, 3, 4), Set.of()))
                 .as("too late")
                 .isEmpty();
@@ -201,14 +215,17 @@ class ClusterReassignmentPlannerTest {
         List<PlannedReassignment> moves = startable(metadata, Set.of(1, 2, 3, 4), Set.of());
         assertThat(moves).hasSize(2);
         ClusterMetadata reassigning = complete(begin(metadata, moves), moves.get(0));
-        assertThat(startable(reassigning, Set.of(1, 2, 3, 4), Set.of())).as("in progress").isEmpty();
+        assertThat(startable(reassigning, Set.of(1, 2, 3, 4), Set.of()))
+                .as("in progress")
+                .isEmpty();
 
         ClusterMetadata undrained = apply(reassigning, new MetadataCommand.SetBrokerState(1, 3, BrokerState.ACTIVE));
         List<PlannedReassignment> rollbacks = startable(undrained, Set.of(1, 2, 3, 4), Set.of());
         assertThat(rollbacks)
                 .extracting(PlannedReassignment::toString)
                 .containsExactly("t-1 from 4,1,2 to 3,1,2: broker 3 is no longer draining");
-        assertThat(startable(begin(undrained, rollbacks), Set.of(1, 2, 3, 4), Set.of())).isEmpty();
+        assertThat(startable(begin(undrained, rollbacks), Set.of(1, 2, 3, 4), Set.of()))
+                .isEmpty();
     }
 
     @Test
@@ -285,14 +302,16 @@ class ClusterReassignmentPlannerTest {
         List<Integer> stay = new ArrayList<>(all);
         stay.remove((Integer) gone);
 
-        Set<ClusterReassignmentPlanner.BlockedPartition> blocked =
-                new HashSet<>(ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost).blocked());
+        Set<ClusterReassignmentPlanner.BlockedPartition> blocked = new HashSet<>(
+                ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost).blocked());
         List<PlannedReassignment> pending = new ArrayList<>();
         for (int round = 0; round < 200; round++) {
             ClusterReassignmentPlanner.Plan plan = ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost);
-            assertThat(ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost)).isEqualTo(plan);
+            assertThat(ClusterReassignmentPlanner.plan(metadata, alive, Set.of(), lost))
+                    .isEqualTo(plan);
             checkThatEachGoesToTheEmptiest(metadata, plan.moves(), new TreeSet<>(stay));
-            List<PlannedReassignment> startable = ClusterReassignmentPlanner.startable(plan.moves(), metadata, alive, PER_BROKER);
+            List<PlannedReassignment> startable =
+                    ClusterReassignmentPlanner.startable(plan.moves(), metadata, alive, PER_BROKER);
             for (PlannedReassignment move : startable) {
                 assertThat(move.to())
                         .doesNotHaveDuplicates()
@@ -363,9 +382,11 @@ class ClusterReassignmentPlannerTest {
                 Samples.apply(Samples.cluster(1, 2, 3), Samples.createTopic(1, "__groups", 1, List.of(List.of(1)))),
                 Samples.createTopic(1, "orders", 1, List.of(List.of(1))));
 
-        assertThat(ClusterReassignmentPlanner.plan(small, Set.of(1, 2), Set.of(), Set.of()).moves())
+        assertThat(ClusterReassignmentPlanner.plan(small, Set.of(1, 2), Set.of(), Set.of())
+                        .moves())
                 .isEmpty();
-        assertThat(ClusterReassignmentPlanner.plan(small, Set.of(1, 2, 3), Set.of(), Set.of()).moves())
+        assertThat(ClusterReassignmentPlanner.plan(small, Set.of(1, 2, 3), Set.of(), Set.of())
+                        .moves())
                 .singleElement()
                 .satisfies(move -> {
                     assertThat(move.topic()).isEqualTo("__groups");

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.millrace.controller.Samples;
-import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.balance.BalancerInput;
+import io.millrace.controller.balance.SimulatedLeaders;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.Endpoint;
@@ -90,7 +90,11 @@ class PlacementTest {
         Map<Integer, Double> before = RandomWeights.loads(known, weights);
 
         List<List<Integer>> placed = Placement.place(
-                known, known.brokers().keySet(), weights, 1 + random.nextInt(30), equalCapacity ? 1 + random.nextInt(3) : 1);
+                known,
+                known.brokers().keySet(),
+                weights,
+                1 + random.nextInt(30),
+                equalCapacity ? 1 + random.nextInt(3) : 1);
 
         Map<Integer, Double> after = new TreeMap<>(before);
         placed.stream()

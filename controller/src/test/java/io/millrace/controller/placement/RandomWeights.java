@@ -1,10 +1,10 @@
 package io.millrace.controller.placement;
 
+import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.BrokerLoad;
 import io.millrace.controller.balance.LoadReport;
 import io.millrace.controller.balance.PartitionId;
 import io.millrace.controller.balance.PartitionLoad;
-import io.millrace.controller.balance.BalancerInput;
 import io.millrace.controller.balance.TopicLoad;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
@@ -31,8 +31,8 @@ final class RandomWeights {
             topics.add(new TopicLoad(
                     topic.id(),
                     IntStream.range(0, topic.partitionCount())
-                            .mapToObj(partition ->
-                                    new PartitionLoad(partition, logUniform(28, random), 0, logUniform(20, random), 0, 0))
+                            .mapToObj(partition -> new PartitionLoad(
+                                    partition, logUniform(28, random), 0, logUniform(20, random), 0, 0))
                             .toList()));
         }
         // The reporting broker does not matter here.

@@ -40,7 +40,10 @@ class ReplicaBalancerTest {
         return apply(
                 metadata,
                 Samples.createTopic(
-                        1, name, factor, Placement.place(metadata, brokers, ReplicaWeights.UNIFORM, partitions, factor)));
+                        1,
+                        name,
+                        factor,
+                        Placement.place(metadata, brokers, ReplicaWeights.UNIFORM, partitions, factor)));
     }
 
     private static ReplicaBalancer.Plan plan(ClusterMetadata metadata) {
@@ -111,7 +114,8 @@ class ReplicaBalancerTest {
                 .equals(Set.copyOf(move.from())));
         assertThat(plan.moves().get(0))
                 .hasToString(
-                        "t-0 from 1,2,3 to 2,1,3: broker 1 is the preferred leader of 6 partitions, broker 2 of 0; " + "no data is copied");
+                        "t-0 from 1,2,3 to 2,1,3: broker 1 is the preferred leader of 6 partitions, broker 2 of 0; "
+                                + "no data is copied");
         assertThat(plan.before())
                 .extractingByKey(1)
                 .extracting(ReplicaBalancer.Share::preferred)
@@ -173,9 +177,7 @@ class ReplicaBalancerTest {
 
         assertThat(plan.moves()).isEmpty();
         assertThat(plan.blockedReason()).isEmpty();
-        assertThat(plan.advised())
-                .as("2 of 4 on one broker is unavoidable")
-                .isFalse();
+        assertThat(plan.advised()).as("2 of 4 on one broker is unavoidable").isFalse();
     }
 
     @Example
@@ -198,8 +200,8 @@ class ReplicaBalancerTest {
                 cluster.metadata,
                 cluster.alive,
                 Set.of(),
-                ReplicaWeights.of(
-                        cluster.balancerInput(id -> cluster.leaders.getOrDefault(id, 0) == busy ? 50_000_000 : 1_000_000)),
+                ReplicaWeights.of(cluster.balancerInput(
+                        id -> cluster.leaders.getOrDefault(id, 0) == busy ? 50_000_000 : 1_000_000)),
                 ALL);
 
         assertThat(plan.moves().get(0).from()).containsExactly(busy);
@@ -259,7 +261,8 @@ class ReplicaBalancerTest {
         assertThat(plan.moves())
                 .extracting(PlannedReassignment::toString)
                 .containsExactly("t-0 from 1,2 to 1,3: rack a has two of its replicas and rack b has none");
-        assertThat(plan(applyReassignment(metadata, plan.moves().get(0))).moves()).isEmpty();
+        assertThat(plan(applyReassignment(metadata, plan.moves().get(0))).moves())
+                .isEmpty();
     }
 
     @Example
@@ -283,7 +286,9 @@ class ReplicaBalancerTest {
         }
         metadata = apply(metadata, Samples.createTopic(1, "t", 3, Collections.nCopies(12, List.of(1, 3, 4))));
         metadata = withBroker(metadata, 5, Optional.empty(), 1);
-        assertThat(plan(metadata).moves()).extracting(PlannedReassignment::reason).noneMatch(reason -> reason.contains("rack"));
+        assertThat(plan(metadata).moves())
+                .extracting(PlannedReassignment::reason)
+                .noneMatch(reason -> reason.contains("rack"));
     }
 
     private static ClusterMetadata withBroker(ClusterMetadata metadata, int id, Optional<String> rack, int capacity) {
@@ -409,7 +414,9 @@ class ReplicaBalancerTest {
             for (int destination : reached) {
                 double then = (leaderCounts.getOrDefault(destination, 0) + 1)
                         / metadata.broker(destination).orElseThrow().capacity();
-                assertThat(now).as("from broker %d to broker %d", source, destination).isLessThanOrEqualTo(then + 1e-9);
+                assertThat(now)
+                        .as("from broker %d to broker %d", source, destination)
+                        .isLessThanOrEqualTo(then + 1e-9);
             }
         });
     }

@@ -40,14 +40,17 @@ class CommitTrackerTest {
         committed(41, true);
         assertThat(tracker.isCaughtUp(41)).isTrue();
         follow(4);
-        assertThat(tracker.isCaughtUp(41)).as("more may have been committed since").isFalse();
+        assertThat(tracker.isCaughtUp(41))
+                .as("more may have been committed since")
+                .isFalse();
     }
 
     @Test
     void notCaughtUpAfterASnapshotUntilTheNextCommit() {
         follow(3);
         committed(1, true);
-        tracker.onEvent(new RaftEvent.SnapshotInstalled(MetadataReplicaTest.snapshotAt(1, ClusterMetadata.EMPTY.skip(1))));
+        tracker.onEvent(
+                new RaftEvent.SnapshotInstalled(MetadataReplicaTest.snapshotAt(1, ClusterMetadata.EMPTY.skip(1))));
         assertThat(tracker.isCaughtUp(1)).isFalse();
         committed(2, true);
         assertThat(tracker.isCaughtUp(2)).isTrue();

@@ -1,12 +1,12 @@
 package io.millrace.controller.quorum;
 
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.Samples;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.controller.Samples;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.api.ControllerResult.Respond;
 import io.millrace.controller.api.ControllerResult.Submit;
 import io.millrace.controller.metadata.BrokerRegistration;
@@ -139,7 +139,9 @@ class QuorumPlannerTest {
 
         live = Set.of(1, 2, 3);
         metadata = metadata.applyConfiguration(metadata.appliedIndex() + 1, Set.of(1, 2, 3), Set.of(3));
-        assertThat(rejectionOf(planner().remove(2))).as("broker 3 is recovering").contains("the quorum would be lost");
+        assertThat(rejectionOf(planner().remove(2)))
+                .as("broker 3 is recovering")
+                .contains("the quorum would be lost");
 
         metadata = cluster(Set.of(1), 1);
         assertThat(rejectionOf(planner().remove(1))).contains("the only voter");

@@ -1,15 +1,15 @@
 package io.millrace.controller.reassignment;
 
-import io.millrace.controller.liveness.LiveBrokers;
-import io.millrace.controller.config.ControllerSettings;
-import io.millrace.controller.api.ControllerResult;
-import io.millrace.controller.api.ControllerReply;
 import static io.millrace.controller.Samples.apply;
 import static io.millrace.controller.Samples.live;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.controller.api.ControllerCommand.RebalanceReplicas.Mode;
+import io.millrace.controller.api.ControllerReply;
+import io.millrace.controller.api.ControllerResult;
 import io.millrace.controller.balance.SimulatedLeaders;
+import io.millrace.controller.config.ControllerSettings;
+import io.millrace.controller.liveness.LiveBrokers;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataCommand;
 import io.millrace.controller.placement.PlannedReassignment;
@@ -23,7 +23,8 @@ class ReplicaBalanceManagerTest {
     private final SimulatedLeaders cluster = new SimulatedLeaders(4, 8, 1);
     private final ClusterMetadata idle = cluster.metadata;
     private final ClusterMetadata rebalancing = apply(idle, new MetadataCommand.SetRebalancing(1, true));
-    private final ReplicaBalanceManager balance = new ReplicaBalanceManager(() -> ControllerSettings.DEFAULT.reassignments());
+    private final ReplicaBalanceManager balance =
+            new ReplicaBalanceManager(() -> ControllerSettings.DEFAULT.reassignments());
 
     private ReplicaWeights withBusy(int broker) {
         return ReplicaWeights.of(
@@ -46,8 +47,8 @@ class ReplicaBalanceManagerTest {
 
     @Test
     void rebalanceIsRejectedAsNonRetriableWhileABrokerIsDown() {
-        ControllerReply rejected = new ControllerReply.Refused(
-                "replicas cannot be rebalanced while broker 4 cannot be reached");
+        ControllerReply rejected =
+                new ControllerReply.Refused("replicas cannot be rebalanced while broker 4 cannot be reached");
         LiveBrokers without4 = live(1, 2, 3);
         assertThat(balance.dryRun(idle, without4, withBusy(1))).isEqualTo(rejected);
         assertThat(balance.decide(Mode.BEGIN, idle, without4, withBusy(1)))
@@ -72,7 +73,9 @@ class ReplicaBalanceManagerTest {
     @Test
     void newControllerResumesOnceItHasWeights() {
         assertThat(balance.next(rebalancing, ALL)).isEmpty();
-        assertThat(balance.shouldToggleRebalancing(rebalancing)).as("no weights are known yet").isFalse();
+        assertThat(balance.shouldToggleRebalancing(rebalancing))
+                .as("no weights are known yet")
+                .isFalse();
         assertThat(balance.status(rebalancing)).startsWith("rebalancing");
 
         balance.cycle(rebalancing, ALL, withBusy(1));
@@ -115,8 +118,8 @@ class ReplicaBalanceManagerTest {
 
         assertThat(new ReplicaBalanceManager(() -> ControllerSettings.DEFAULT.reassignments()).next(stopped, ALL))
                 .hasSameSizeAs(moves)
-                .allMatch(rollback ->
-                        rollback.to().equals(idle.topic(rollback.topic()).orElseThrow().replicas(rollback.partition())));
+                .allMatch(rollback -> rollback.to()
+                        .equals(idle.topic(rollback.topic()).orElseThrow().replicas(rollback.partition())));
         assertThat(next.decide(Mode.STOP, stopped, ALL, withBusy(1)))
                 .as("a repeated request is a no-op")
                 .isInstanceOf(ControllerResult.Respond.class);

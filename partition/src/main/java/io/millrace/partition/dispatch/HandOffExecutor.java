@@ -1,6 +1,5 @@
 package io.millrace.partition.dispatch;
 
-import scala.concurrent.BlockContext;
 import java.lang.Thread.UncaughtExceptionHandler;
 import java.util.ArrayList;
 import java.util.List;
@@ -12,6 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import scala.Function0;
+import scala.concurrent.BlockContext;
 import scala.concurrent.CanAwait;
 
 /**
@@ -27,7 +27,6 @@ final class HandOffExecutor extends AbstractExecutorService {
 
     private final ForkJoinPool pool;
     private final boolean blocks;
-    
 
     /**
      * Creates an executor.
@@ -43,10 +42,14 @@ final class HandOffExecutor extends AbstractExecutorService {
 
     /** @param beforeThread called before each thread is created */
     HandOffExecutor(
-            String name, int parallelism, boolean blocks, UncaughtExceptionHandler exceptionHandler, Runnable beforeThread) {
+            String name,
+            int parallelism,
+            boolean blocks,
+            UncaughtExceptionHandler exceptionHandler,
+            Runnable beforeThread) {
         AtomicInteger number = new AtomicInteger();
         this.blocks = blocks;
-        
+
         this.pool = new ForkJoinPool(
                 parallelism,
                 owner -> {
@@ -74,8 +77,7 @@ final class HandOffExecutor extends AbstractExecutorService {
 
     @Override
     public void execute(Runnable task) {
-        if (!(Thread.currentThread() instanceof Worker current)
-                || !current.localSlots.offer(task, this)) {
+        if (!(Thread.currentThread() instanceof Worker current) || !current.localSlots.offer(task, this)) {
             submitToPool(task);
         }
     }
@@ -105,8 +107,6 @@ final class HandOffExecutor extends AbstractExecutorService {
             setName(name);
             setDaemon(true);
         }
-
-        
 
         void run(Runnable first) {
             try {

@@ -18,8 +18,10 @@ public final class HandOffExecutorConfigurator extends ExecutorServiceConfigurat
     public HandOffExecutorConfigurator(Config dispatcher, DispatcherPrerequisites prerequisites) {
         super(dispatcher, prerequisites);
         Config size = dispatcher.getConfig("fork-join-executor");
-        int scaledParallelism = (int) Math.ceil(Runtime.getRuntime().availableProcessors() * size.getDouble("parallelism-factor"));
-        this.parallelism = Math.max(size.getInt("parallelism-min"), Math.min(size.getInt("parallelism-max"), scaledParallelism));
+        int scaledParallelism =
+                (int) Math.ceil(Runtime.getRuntime().availableProcessors() * size.getDouble("parallelism-factor"));
+        this.parallelism =
+                Math.max(size.getInt("parallelism-min"), Math.min(size.getInt("parallelism-max"), scaledParallelism));
         this.blocks = dispatcher.hasPath("blocks") && dispatcher.getBoolean("blocks");
     }
 

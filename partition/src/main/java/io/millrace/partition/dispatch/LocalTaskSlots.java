@@ -3,7 +3,6 @@ package io.millrace.partition.dispatch;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import scala.concurrent.BlockContext;
 
 /**
  * The tasks that a thread runs itself after its current task: first the last non-blocking task it submitted, then the

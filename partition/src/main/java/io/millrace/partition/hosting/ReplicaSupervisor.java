@@ -1,9 +1,5 @@
 package io.millrace.partition.hosting;
 
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.raft.runtime.ReplicaContext;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaId;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -13,6 +9,10 @@ import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.replica.api.PartitionControl;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
@@ -72,7 +72,9 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
      * @param replicaFactory creates a replica instance; an instance can also trigger a restart by stopping
      */
     public static Behavior<ReplicaMessage> create(
-            LongSupplier monotonicMillis, Deletion deletion, Function<InstanceContext, Behavior<ReplicaMessage>> replicaFactory) {
+            LongSupplier monotonicMillis,
+            Deletion deletion,
+            Function<InstanceContext, Behavior<ReplicaMessage>> replicaFactory) {
         return Behaviors.setup(actor -> new ReplicaSupervisor(actor, monotonicMillis, deletion, replicaFactory));
     }
 
@@ -106,7 +108,9 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
                 .onSignal(ChildFailed.class, this::onFailed)
                 .onSignal(
                         Terminated.class,
-                        terminated -> replica.equals(terminated.getRef().<ReplicaMessage>unsafeUpcast()) ? onTerminated() : this)
+                        terminated -> replica.equals(terminated.getRef().<ReplicaMessage>unsafeUpcast())
+                                ? onTerminated()
+                                : this)
                 .onMessage(RestartRequest.class, this::onRestartRequest)
                 .onMessageEquals(Deleted.INSTANCE, Behaviors::stopped)
                 .onMessageEquals(ReplicaMessage.Delete.INSTANCE, this::onDelete)
@@ -159,7 +163,9 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
                                 deletion.run();
                             } catch (IOException | RuntimeException e) {
                                 child.getLog()
-                                        .warn("Cannot delete a replica's files; they will be deleted when the broker restarts", e);
+                                        .warn(
+                                                "Cannot delete a replica's files; they will be deleted when the broker restarts",
+                                                e);
                             } finally {
                                 self.tell(Deleted.INSTANCE);
                             }
@@ -171,7 +177,9 @@ public final class ReplicaSupervisor extends AbstractBehavior<ReplicaMessage> {
     private void restart() {
         boolean failedQuickly = monotonicMillis.getAsLong() - startedMillis
                 < REOPEN_AFTER_MAX.multipliedBy(2).toMillis();
-        reopenAfter = failedQuickly ? Collections.min(List.of(reopenAfter.multipliedBy(2), REOPEN_AFTER_MAX)) : REOPEN_AFTER_MIN;
+        reopenAfter = failedQuickly
+                ? Collections.min(List.of(reopenAfter.multipliedBy(2), REOPEN_AFTER_MAX))
+                : REOPEN_AFTER_MIN;
         replica = start();
     }
 

@@ -1,7 +1,5 @@
 package io.millrace.partition.hosting;
 
-import io.millrace.partition.raft.runtime.ReplicaContext;
-import io.millrace.partition.raft.log.cache.OpenLogs;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
 import akka.actor.typed.javadsl.ActorContext;
@@ -9,8 +7,10 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
-import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.cache.OpenLogs.OpenLog;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.runtime.ReplicaContext;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
@@ -54,8 +54,8 @@ public final class Scrubber extends AbstractBehavior<Scrubber.Command> {
      * @param interval the pause before each pass
      */
     public static Behavior<Command> create(OpenLogs logs, long bytesPerSecond, Duration interval) {
-        return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new Scrubber(context, timers, logs, bytesPerSecond, interval)));
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers -> new Scrubber(context, timers, logs, bytesPerSecond, interval)));
     }
 
     private Scrubber(

@@ -9,7 +9,8 @@ package io.millrace.partition.producer;
 public record DedupBounds(long millis, int records) {
     public DedupBounds {
         if (millis < 1 || records < 1) {
-            throw new IllegalArgumentException("Deduplication window must be positive: " + millis + " ms, " + records + " records");
+            throw new IllegalArgumentException(
+                    "Deduplication window must be positive: " + millis + " ms, " + records + " records");
         }
     }
 

@@ -10,7 +10,8 @@ package io.millrace.partition.producer;
 public record ProducerBatch(long producerId, short epoch, int baseSequence, int recordCount) {
     public ProducerBatch {
         if (producerId < 0 || epoch < 0 || baseSequence < 0 || recordCount < 1) {
-            throw new IllegalArgumentException("Invalid producer batch: id " + producerId + ", epoch " + epoch + ", sequence " + baseSequence + ", " + recordCount + " records");
+            throw new IllegalArgumentException("Invalid producer batch: id " + producerId + ", epoch " + epoch
+                    + ", sequence " + baseSequence + ", " + recordCount + " records");
         }
     }
 

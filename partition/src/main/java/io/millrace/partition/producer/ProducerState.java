@@ -262,7 +262,8 @@ public final class ProducerState {
 
     /** Returns an independent copy as of the last committed entry. */
     public ProducerState committedCopy() {
-        ProducerState copy = new ProducerState(producers.committedCopy(), window == null ? null : window.committedCopy());
+        ProducerState copy =
+                new ProducerState(producers.committedCopy(), window == null ? null : window.committedCopy());
         copy.committed = committed;
         copy.missingHashes = missingHashes;
         for (PendingDigest pending : digests) {
@@ -290,7 +291,8 @@ public final class ProducerState {
             return table;
         }
         // There are several pending digests only while entries are uncommitted.
-        LogUpdate.DigestUpdate last = digests.isEmpty() ? null : digests.getLast().digestUpdate();
+        LogUpdate.DigestUpdate last =
+                digests.isEmpty() ? null : digests.getLast().digestUpdate();
         byte[] digest = last == null ? new byte[0] : last.digest().toBytes();
         ByteWriter to = new ByteWriter(1
                 + 4
@@ -334,14 +336,16 @@ public final class ProducerState {
             DedupBounds storedBounds = DedupBounds.readFrom(from);
             storedWindow = DedupWindow.readFrom(from, bounds.orElse(storedBounds));
         }
-        DedupWindow window = bounds.isEmpty() ? null : storedWindow == null ? new DedupWindow(bounds.get()) : storedWindow;
+        DedupWindow window =
+                bounds.isEmpty() ? null : storedWindow == null ? new DedupWindow(bounds.get()) : storedWindow;
         ProducerState state = new ProducerState(table, window);
         state.missingHashes = storedWindow == null || (window == null && storedWindow.size() > 0);
         int digestBytes = (int) from.get(4);
         if (digestBytes > 0) {
             long term = from.get(8);
-            state.digests.add(
-                    new PendingDigest(new LogUpdate.DigestUpdate(0, term, Digest.fromBytes(from.bytes(digestBytes))), PendingDigest.NOT_YET));
+            state.digests.add(new PendingDigest(
+                    new LogUpdate.DigestUpdate(0, term, Digest.fromBytes(from.bytes(digestBytes))),
+                    PendingDigest.NOT_YET));
         }
         from.requireEnd();
         return state;

@@ -35,7 +35,8 @@ record ProducerStateEntry(short epoch, List<BatchMetadata> batches) {
      *
      * @param before null if the producer was unknown
      */
-    static ProducerStateEntry after(@Nullable ProducerStateEntry before, ProducerBatch batch, long baseOffset, int duplicateCount) {
+    static ProducerStateEntry after(
+            @Nullable ProducerStateEntry before, ProducerBatch batch, long baseOffset, int duplicateCount) {
         List<BatchMetadata> batches = new ArrayList<>(RETAINED_BATCHES);
         if (before != null && before.epoch == batch.epoch()) {
             int kept = Math.min(before.batches.size(), RETAINED_BATCHES - 1);

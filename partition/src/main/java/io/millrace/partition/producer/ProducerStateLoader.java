@@ -87,7 +87,8 @@ public final class ProducerStateLoader {
      */
     public void replay(List<LogUpdate> updates, long last) {
         if (last <= applied || last > Math.min(committed, lastIndexOnDisk)) {
-            throw new IllegalStateException("broken invariant: read up to entry " + last + ", applied " + applied + ", committed " + committed + ", on disk " + lastIndexOnDisk);
+            throw new IllegalStateException("broken invariant: read up to entry " + last + ", applied " + applied
+                    + ", committed " + committed + ", on disk " + lastIndexOnDisk);
         }
         updates.forEach(state::onAppended);
         state.onCommitted(last);

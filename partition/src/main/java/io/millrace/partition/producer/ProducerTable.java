@@ -119,7 +119,9 @@ public final class ProducerTable {
             evictOldest(index);
         }
         ProducerStateEntry proposedState = proposed.get(id);
-        if (proposedState != null && proposedState.epoch() == after.epoch() && proposedState.newest().equals(after.newest())) {
+        if (proposedState != null
+                && proposedState.epoch() == after.epoch()
+                && proposedState.newest().equals(after.newest())) {
             proposed.remove(id);
         }
     }
@@ -143,7 +145,9 @@ public final class ProducerTable {
         }
         marks = List.copyOf(after);
         Mark first = marks.get(0);
-        while (first.millis() <= time.expireBefore() && !byOrdinal.isEmpty() && byOrdinal.firstKey() < first.ordinal()) {
+        while (first.millis() <= time.expireBefore()
+                && !byOrdinal.isEmpty()
+                && byOrdinal.firstKey() < first.ordinal()) {
             evictOldest(index);
         }
     }
@@ -200,7 +204,9 @@ public final class ProducerTable {
     /** Serializes the table, without proposed batches or a checksum. See {@link #fromBytes}. */
     public byte[] toBytes() {
         return ProducerTableFormat.write(new ProducerTableFormat.Content(
-                byOrdinal.values().stream().map(id -> Map.entry(id, stateOf(id))).toList(),
+                byOrdinal.values().stream()
+                        .map(id -> Map.entry(id, stateOf(id)))
+                        .toList(),
                 marks.stream()
                         .map(mark -> new Mark(
                                 mark.millis(), byOrdinal.headMap(mark.ordinal()).size()))

@@ -113,7 +113,10 @@ final class ProducerTableFormat {
         long end = 0;
         for (long i = 0; i < count; i++) {
             BatchMetadata batch = new BatchMetadata(
-                    (int) from.get(4), (int) from.get(4), from.get(8), isBasic ? 0 : (int) from.get(DUPLICATE_COUNT_BYTES));
+                    (int) from.get(4),
+                    (int) from.get(4),
+                    from.get(8),
+                    isBasic ? 0 : (int) from.get(DUPLICATE_COUNT_BYTES));
             from.require(
                     batch.baseSequence() >= 0
                             && batch.recordCount() >= 1

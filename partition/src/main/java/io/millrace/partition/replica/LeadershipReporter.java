@@ -1,10 +1,10 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.metrics.LoadMeter;
-import io.millrace.partition.metrics.LedPartitions;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.metrics.LoadMeter;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
 import java.util.Optional;
 
 /** The part of a replica that reports the current leader to its broker, and publishes the load of a serving leader. */

@@ -1,15 +1,15 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.TransferFailure;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.raft.runtime.TransferOutcome;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.TransferOutcome;
 import io.millrace.partition.replica.api.PartitionCommand.TransferLeadership;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.TransferFailure;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -86,10 +86,13 @@ public final class LeadershipTransfer {
             return;
         } else if (event instanceof StatusReceived known && known.status() != null) {
             selectTargets(request, new TransferCandidates(known.status(), reachable));
-        } else if (event instanceof AttemptFinished attempt && attempt.outcome() instanceof TransferOutcome.Transferred) {
+        } else if (event instanceof AttemptFinished attempt
+                && attempt.outcome() instanceof TransferOutcome.Transferred) {
             currentRequest = null;
             request.replyTo().tell(new PartitionReply.LeadershipTransferred(request.requestId(), attempt.broker()));
-        } else if (event instanceof AttemptFinished attempt && attempt.outcome() != null && !remainingTargets.isEmpty()) {
+        } else if (event instanceof AttemptFinished attempt
+                && attempt.outcome() != null
+                && !remainingTargets.isEmpty()) {
             tryNext();
         } else if (event instanceof AttemptFinished attempt && attempt.outcome() != null) {
             fail(request, failureOf(attempt.outcome()));

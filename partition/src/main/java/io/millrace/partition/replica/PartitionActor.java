@@ -1,28 +1,5 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.recovery.ProducerStateManager;
-import io.millrace.partition.replica.recovery.ProducerSnapshotStore;
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import io.millrace.partition.replica.produce.WriteHandler;
-import io.millrace.partition.replica.produce.WriteAdmission;
-import io.millrace.partition.replica.fetch.ReadHandler;
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.runtime.ReplicaContext;
-import io.millrace.partition.raft.runtime.RaftGroup;
-import io.millrace.partition.raft.runtime.RaftEvent;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.raft.runtime.RaftActor;
-import io.millrace.partition.raft.runtime.JournalOutOfSpace;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.LogCorruption;
-import io.millrace.partition.hosting.ReplicaSupervisor;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.ChildFailed;
@@ -34,18 +11,41 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.japi.function.Function;
-import io.millrace.partition.raft.log.LogClosedException;
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.hosting.ReplicaSupervisor;
 import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.log.LogClosedException;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.JournalOutOfSpace;
+import io.millrace.partition.raft.runtime.RaftActor;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.runtime.RaftGroup;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
 import io.millrace.partition.replica.api.PartitionCommand.Fetch;
 import io.millrace.partition.replica.api.PartitionCommand.GetOffsets;
 import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
 import io.millrace.partition.replica.api.PartitionCommand.Produce;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.fetch.ReadHandler;
+import io.millrace.partition.replica.produce.WriteAdmission;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
+import io.millrace.partition.replica.recovery.ProducerSnapshotStore;
+import io.millrace.partition.replica.recovery.ProducerStateManager;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
@@ -146,11 +146,14 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 context.wallClockMillis());
 
         this.leadership = new LeadershipReporter(state, actor.getSelf().narrow(), observer, context.ledPartitions());
-        this.writes = new WriteHandler(state, settings, timers, raft, admission, disk, context.metrics(), leadership.load());
-        this.reads = new ReadHandler(actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
+        this.writes =
+                new WriteHandler(state, settings, timers, raft, admission, disk, context.metrics(), leadership.load());
+        this.reads = new ReadHandler(
+                actor, timers, context.monotonicMillis(), spec.id(), settings, state, leadership.load());
         this.retention = new RetentionEnforcer(actor, state, raft, producerState, disk);
         this.reassignment = new ReassignmentTracker(state);
-        this.leadershipTransfer = new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isReachable);
+        this.leadershipTransfer =
+                new LeadershipTransfer(actor, spec.id().partition(), raft, context.peers()::isReachable);
         this.status = new StatusReporter(
                 state,
                 writes,
@@ -409,7 +412,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
     }
 
     private void requestRestart() {
-        supervision.supervisor().tell(new ReplicaSupervisor.RestartRequest(getContext().getSelf()));
+        supervision
+                .supervisor()
+                .tell(new ReplicaSupervisor.RestartRequest(getContext().getSelf()));
     }
 
     private void runOrFail(Runnable action) {

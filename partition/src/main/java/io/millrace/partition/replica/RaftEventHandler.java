@@ -1,18 +1,18 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.recovery.ProducerStateManager;
-import io.millrace.partition.replica.produce.WriteHandler;
-import io.millrace.partition.replica.fetch.ReadHandler;
-import io.millrace.partition.raft.runtime.RaftEvent;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.ProducerStateManager;
 import java.util.List;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
@@ -116,7 +116,9 @@ final class RaftEventHandler {
         producerState.onStarted(started);
         ReplicaSpec spec = state.spec();
         boolean isNew = started.lastIndex() == 0;
-        if (isNew && spec.isBootstrapMember() && spec.bootstrapBrokers().get(0) == spec.id().brokerId()) {
+        if (isNew
+                && spec.isBootstrapMember()
+                && spec.bootstrapBrokers().get(0) == spec.id().brokerId()) {
             // The preferred leader of a new partition does not wait for an election timeout.
             raft.tell(RaftCommand.Campaign.INSTANCE);
         }

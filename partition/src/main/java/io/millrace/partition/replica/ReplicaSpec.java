@@ -1,8 +1,8 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.Retention;
 import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.protocol.FlushPolicy;
 import java.util.List;
 import java.util.Optional;

@@ -1,14 +1,14 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.produce.WriteHandler;
-import io.millrace.partition.replica.fetch.ReadHandler;
-import io.millrace.partition.raft.runtime.RaftEvent;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.replica.fetch.ReadHandler;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
+import io.millrace.partition.replica.produce.WriteHandler;
 import java.util.OptionalInt;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;

@@ -1,20 +1,20 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.recovery.ProducerStateManager;
-import io.millrace.partition.replica.produce.WriteHandler;
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.actor.typed.javadsl.ActorContext;
 import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.produce.WriteHandler;
+import io.millrace.partition.replica.recovery.ProducerStateManager;
 
 /**
  * The part of a replica that deletes old records by truncating the log prefix.
@@ -67,14 +67,17 @@ final class RetentionEnforcer {
 
     void truncateBefore(PartitionCommand.DeleteRecordsBefore request) {
         if (state.isServing() && state.term() == request.term()) {
-            Retention.lastDeletableIndexBefore(state.log().segments(), state.offsets().commitIndex(), request.offset())
+            Retention.lastDeletableIndexBefore(
+                            state.log().segments(), state.offsets().commitIndex(), request.offset())
                     .ifPresent(index -> propose(index, request.nowMillis()));
         }
     }
 
     /** A follower with a full disk accepts no entries, so the leader's decisions cannot reach it. */
     private boolean mustTruncateLocally() {
-        return state.isOpen() && producerState.hasAllCommitted() && !disk.space().followersAcceptRecords();
+        return state.isOpen()
+                && producerState.hasAllCommitted()
+                && !disk.space().followersAcceptRecords();
     }
 
     private void truncateExpired(long index, long nowMillis) {
@@ -100,7 +103,10 @@ final class RetentionEnforcer {
     private void propose(long index, long nowMillis) {
         if (pending.isEmpty()) {
             raft.tell(new RaftCommand.Propose(
-                    state.term(), WriteHandler.NO_PROPOSAL, EntryType.TRIM, new PrefixTruncation(index, nowMillis).encode()));
+                    state.term(),
+                    WriteHandler.NO_PROPOSAL,
+                    EntryType.TRIM,
+                    new PrefixTruncation(index, nowMillis).encode()));
         }
     }
 
@@ -121,7 +127,8 @@ final class RetentionEnforcer {
     /** Carries out the committed decisions, unless the producer state is still being loaded from those entries. */
     void truncateIfCommitted() {
         if (producerState.isLoaded()) {
-            pending.onCommitted(state.offsets().commitIndex()).ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
+            pending.onCommitted(state.offsets().commitIndex())
+                    .ifPresent(index -> raft.tell(new RaftCommand.TruncatePrefix(index)));
         }
     }
 }

@@ -1,9 +1,9 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.produce.WriteHandler;
-import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.replica.api.PartitionCommand.GetStatus;
+import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.partition.replica.produce.WriteHandler;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +32,8 @@ final class StatusReporter {
     }
 
     void onRequest(GetStatus request) {
-        inactiveStatus().ifPresentOrElse(status -> PendingStatusRequests.respond(request, status), () -> pending.add(request));
+        inactiveStatus()
+                .ifPresentOrElse(status -> PendingStatusRequests.respond(request, status), () -> pending.add(request));
     }
 
     void onRaftStatus(RaftStatus raft) {

@@ -1,7 +1,5 @@
 package io.millrace.partition.hosting;
 
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -9,6 +7,8 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.Behaviors;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.ReplicaGroup;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -23,8 +23,9 @@ class ReplicaSupervisorTest {
     private final AtomicInteger instances = new AtomicInteger();
 
     private final TestProbe<Integer> responses = KIT.createTestProbe();
-    private final ActorRef<ReplicaMessage> replica = KIT.spawn(
-            ReplicaSupervisor.create(() -> 0, () -> {}, instanceContext -> new FakeReplica(instanceContext, instances.incrementAndGet()).behavior()));
+    private final ActorRef<ReplicaMessage> replica = KIT.spawn(ReplicaSupervisor.create(
+            () -> 0, () -> {}, instanceContext -> new FakeReplica(instanceContext, instances.incrementAndGet())
+                    .behavior()));
 
     private enum Ask implements ReplicaMessage {
         INSTANCE

@@ -1,20 +1,20 @@
 package io.millrace.partition.hosting;
 
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.cache.OpenLogs;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SimulatedStorage;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.ReplicaGroup;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,19 +1,19 @@
 package io.millrace.partition.metrics;
 
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionSettings;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;

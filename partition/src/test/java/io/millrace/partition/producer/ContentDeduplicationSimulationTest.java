@@ -3,8 +3,8 @@ package io.millrace.partition.producer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.producer.ProducerState.LogUpdate;
-import io.millrace.partition.producer.WriteVerdict.Append;
 import io.millrace.partition.producer.WriteVerdict.AlreadyWritten;
+import io.millrace.partition.producer.WriteVerdict.Append;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -53,7 +53,9 @@ class ContentDeduplicationSimulationTest {
         Simulation simulation = new Simulation(new Random(seed), false);
         simulation.run(STEPS);
         Statistics.label("partial duplicates, retries of them, and leader changes occurred")
-                .collect(simulation.partialDuplicates > 2 && simulation.partialDuplicateRetries > 0 && simulation.elections > 2)
+                .collect(simulation.partialDuplicates > 2
+                        && simulation.partialDuplicateRetries > 0
+                        && simulation.elections > 2)
                 .coverage(coverage -> coverage.check(true).percentage(share -> share > 50));
     }
 
@@ -112,7 +114,12 @@ class ContentDeduplicationSimulationTest {
             boolean deduplicates = leader.ownBounds.isPresent();
             WriteVerdict verdict = leader.loader
                     .loadedState()
-                    .propose(Optional.of(batch), records.size(), deduplicates ? records : List.of(), proposedOffset, term);
+                    .propose(
+                            Optional.of(batch),
+                            records.size(),
+                            deduplicates ? records : List.of(),
+                            proposedOffset,
+                            term);
             if (verdict instanceof Append append) {
                 if (deduplicates) {
                     propose(client, records, batch, append);

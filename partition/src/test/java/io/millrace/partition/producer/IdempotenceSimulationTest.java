@@ -3,8 +3,8 @@ package io.millrace.partition.producer;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.producer.ProducerState.LogUpdate;
-import io.millrace.partition.producer.WriteVerdict.Append;
 import io.millrace.partition.producer.WriteVerdict.AlreadyWritten;
+import io.millrace.partition.producer.WriteVerdict.Append;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;

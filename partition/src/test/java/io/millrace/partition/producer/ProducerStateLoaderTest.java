@@ -3,8 +3,8 @@ package io.millrace.partition.producer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
-import io.millrace.partition.producer.ProducerStateLoader.Range;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
+import io.millrace.partition.producer.ProducerStateLoader.Range;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

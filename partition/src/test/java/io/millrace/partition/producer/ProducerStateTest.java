@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.millrace.partition.producer.ProducerState.LogUpdate;
+import io.millrace.partition.producer.WriteVerdict.AlreadyWritten;
 import io.millrace.partition.producer.WriteVerdict.Append;
 import io.millrace.partition.producer.WriteVerdict.Rejected;
-import io.millrace.partition.producer.WriteVerdict.AlreadyWritten;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -61,7 +61,8 @@ class ProducerStateTest {
         ProducerState without = ProducerState.fromBytes(state.toBytes(), Optional.empty());
         assertThat(without.propose(batch(0, 2), 2, List.of(), end, now))
                 .isEqualTo(new Rejected(SequenceVerdict.DuplicateTooOld.DUPLICATE_TOO_OLD));
-        assertThat(without.propose(batch(2, 1), 1, List.of(), end, now)).isEqualTo(new AlreadyWritten(2, true, List.of()));
+        assertThat(without.propose(batch(2, 1), 1, List.of(), end, now))
+                .isEqualTo(new AlreadyWritten(2, true, List.of()));
     }
 
     private static LogUpdate records(long index, long baseOffset, int count) {
@@ -174,7 +175,8 @@ class ProducerStateTest {
         state.onAppended(records(++index, end, 2));
         end += 2;
         append(Optional.empty(), "b", 0);
-        assertThat(propose(Optional.empty(), "ab")).isEqualTo(new AlreadyWritten(-1, false, List.of(at(0, 0), at(1, 3))));
+        assertThat(propose(Optional.empty(), "ab"))
+                .isEqualTo(new AlreadyWritten(-1, false, List.of(at(0, 0), at(1, 3))));
 
         ProducerState restored = ProducerState.fromBytes(state.toBytes(), LARGE);
         restored.onAppended(records(++index, end++, 1));
@@ -226,8 +228,8 @@ class ProducerStateTest {
     @Example
     void digestDoesNotApplyToRecordsOfAnotherTerm() {
         ProducerBatch lost = new ProducerBatch(7, (short) 0, 0, 2);
-        state.onAppended(
-                new LogUpdate.DigestUpdate(1, 1, new Digest(now, 0, contents("a"), List.of(new Digest.SequencedBatch(lost, 0, 1)))));
+        state.onAppended(new LogUpdate.DigestUpdate(
+                1, 1, new Digest(now, 0, contents("a"), List.of(new Digest.SequencedBatch(lost, 0, 1)))));
         state.onAppended(new LogUpdate.Records(3, 2, 0, 1, List.of())); // entry 2 starts term 2
         assertThat(propose(batch(0, 2), "ab")).isEqualTo(new Append(0, List.of()));
     }
@@ -270,7 +272,8 @@ class ProducerStateTest {
         off.onAppended(new LogUpdate.Records(2, 1, 0, 1, List.of()));
         off.onCommitted(2);
         ProducerState restarted = ProducerState.fromBytes(off.toBytes(), Optional.empty());
-        assertThat(ProducerState.fromBytesIfComplete(restarted.toBytes(), LARGE)).isEmpty();
+        assertThat(ProducerState.fromBytesIfComplete(restarted.toBytes(), LARGE))
+                .isEmpty();
         assertThat(ProducerState.fromBytesIfComplete(restarted.toBytes(), Optional.empty()))
                 .isPresent();
     }
@@ -327,11 +330,13 @@ class ProducerStateTest {
                     List<StoredHash> extended = new ArrayList<>(log);
                     List<DuplicateRecord> duplicates = new ArrayList<>();
                     for (int recordIndex = 0; recordIndex < count; recordIndex++) {
-                        Optional<StoredHash> existing = findDuplicate(extended, hashes.get(recordIndex), millis, bounds);
+                        Optional<StoredHash> existing =
+                                findDuplicate(extended, hashes.get(recordIndex), millis, bounds);
                         if (existing.isPresent()) {
                             duplicates.add(at(recordIndex, existing.get().offset()));
                         } else {
-                            extended.add(new StoredHash(lastIndex + 2, extended.size(), hashes.get(recordIndex), millis));
+                            extended.add(
+                                    new StoredHash(lastIndex + 2, extended.size(), hashes.get(recordIndex), millis));
                         }
                     }
                     WriteVerdict expected = duplicates.size() == count
@@ -361,7 +366,8 @@ class ProducerStateTest {
 
     private record StoredHash(long index, long offset, ContentHash content, long millis) {}
 
-    private static Optional<StoredHash> findDuplicate(List<StoredHash> log, ContentHash content, long now, DedupBounds bounds) {
+    private static Optional<StoredHash> findDuplicate(
+            List<StoredHash> log, ContentHash content, long now, DedupBounds bounds) {
         return log.stream()
                 .filter(record -> record.content().equals(content))
                 .reduce((earlier, later) -> later)

@@ -1,23 +1,23 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.producer.SequenceVerdict.UnknownProducer;
 import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionReply.NotLeader;
 import io.millrace.partition.replica.api.PartitionReply.OutcomeUnknown;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.replica.api.PartitionReply.SequenceRejected;
-import io.millrace.partition.producer.SequenceVerdict;
-import io.millrace.partition.producer.SequenceVerdict.UnknownProducer;
+import io.millrace.partition.replica.api.PartitionSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

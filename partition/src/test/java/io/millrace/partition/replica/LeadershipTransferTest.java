@@ -1,17 +1,17 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.TransferFailure;
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.TransferFailure;
 import java.nio.file.Path;
 import java.util.OptionalInt;
 import org.junit.jupiter.api.AfterAll;
@@ -83,7 +83,8 @@ class LeadershipTransferTest {
     @Test
     void leadershipMovesToTheRequestedBrokerWithoutLosingRecords() {
         int target = other(leaderId);
-        assertThat(requestTransfer(leaderId, OptionalInt.of(target))).isEqualTo(new PartitionReply.LeadershipTransferred(7, target));
+        assertThat(requestTransfer(leaderId, OptionalInt.of(target)))
+                .isEqualTo(new PartitionReply.LeadershipTransferred(7, target));
 
         LeaderObserved next = group.awaitLeader(leader.term());
         assertThat(next.replica().brokerId()).isEqualTo(target);
@@ -95,7 +96,8 @@ class LeadershipTransferTest {
         int unreachable = other(leaderId);
         int remaining = other(unreachable);
         group.isolate(unreachable);
-        assertThat(requestTransfer(leaderId, OptionalInt.empty())).isEqualTo(new PartitionReply.LeadershipTransferred(7, remaining));
+        assertThat(requestTransfer(leaderId, OptionalInt.empty()))
+                .isEqualTo(new PartitionReply.LeadershipTransferred(7, remaining));
         assertThat(group.awaitLeader(leader.term()).replica().brokerId()).isEqualTo(remaining);
     }
 

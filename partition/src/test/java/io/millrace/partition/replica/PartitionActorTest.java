@@ -1,13 +1,5 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.runtime.JournalOutOfSpace;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -15,14 +7,22 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
-import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.JournalOutOfSpace;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionReply.Fetched;
 import io.millrace.partition.replica.api.PartitionReply.NotLeader;
 import io.millrace.partition.replica.api.PartitionReply.OffsetOutOfRange;
 import io.millrace.partition.replica.api.PartitionReply.Overloaded;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionSettings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -250,8 +250,8 @@ class PartitionActorTest {
 
     @Test
     void produceIsRejectedImmediatelyWhenTheQueueIsFull() {
-        PartitionSettings small =
-                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 0);
+        PartitionSettings small = new PartitionSettings(
+                2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 0);
         try (ReplicaGroup group = group(small, 1, 2, 3)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
@@ -260,15 +260,16 @@ class PartitionActorTest {
             }
             List<PartitionReply> responses = new ArrayList<>(probe.receiveSeveralMessages(50, ReplicaGroup.TIMEOUT));
             assertThat(responses).hasAtLeastOneElementOfType(Overloaded.class);
-            long produced = responses.stream().filter(Produced.class::isInstance).count();
+            long produced =
+                    responses.stream().filter(Produced.class::isInstance).count();
             assertThat(group.readAll(leader)).hasSize((int) produced);
         }
     }
 
     @Test
     void loneRequestIsWrittenAfterTheLingerTime() {
-        PartitionSettings lingering =
-                new PartitionSettings(2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 200);
+        PartitionSettings lingering = new PartitionSettings(
+                2_000, 1_000, 1, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 200);
         try (ReplicaGroup group = group(lingering, 1)) {
             ActorRef<PartitionCommand> leader = ref(group.awaitLeader(0));
             long sentNanos = System.nanoTime();

@@ -1,20 +1,20 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.runtime.ReassignmentThrottle;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.metrics.ReplicaMetrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.ReassignmentThrottle;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionSettings;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;

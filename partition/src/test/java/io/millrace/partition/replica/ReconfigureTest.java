@@ -1,21 +1,21 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.runtime.LogWriterTest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.eventstream.EventStream;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.runtime.LogWriterTest;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionSettings;
 import io.millrace.protocol.FlushPolicy;
 import java.util.List;
 import java.util.Optional;

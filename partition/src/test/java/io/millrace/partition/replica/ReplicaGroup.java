@@ -1,25 +1,5 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionStatus;
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionControl;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LogSlice;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.runtime.ReplicaContext;
-import io.millrace.partition.raft.runtime.ReassignmentThrottle;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.raft.runtime.ElectionLimiter;
-import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.cache.OpenLogs;
-import io.millrace.partition.metrics.ReplicaMetrics;
-import io.millrace.partition.metrics.LedPartitions;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
@@ -28,14 +8,34 @@ import akka.persistence.testkit.PersistenceTestKitPlugin;
 import akka.persistence.testkit.PersistenceTestKitSnapshotPlugin;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
-import io.millrace.partition.raft.transport.PeerTransport;
-import io.millrace.partition.raft.log.cache.CacheBudget;
-import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.leader.RaftStatus;
-import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.BrokerReachabilityWatcher;
+import io.millrace.partition.raft.runtime.ElectionLimiter;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.ReassignmentThrottle;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionControl;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.FlushPolicy;
 import io.millrace.protocol.record.RecordBatch;
@@ -100,7 +100,8 @@ public final class ReplicaGroup implements AutoCloseable {
     ReplicaMetrics metrics = ReplicaMetrics.NONE;
     private long requestId;
 
-    public ReplicaGroup(ActorTestKit kit, Path directory, long topicId, PartitionSettings settings, Integer... brokers) {
+    public ReplicaGroup(
+            ActorTestKit kit, Path directory, long topicId, PartitionSettings settings, Integer... brokers) {
         this(
                 kit,
                 broker -> Disk.in(directory.resolve("broker-" + broker), () -> DiskSpace.NORMAL),
@@ -319,7 +320,8 @@ public final class ReplicaGroup implements AutoCloseable {
         return probe.receiveMessage(TIMEOUT);
     }
 
-    public PartitionReply fetch(ActorRef<? super PartitionCommand> from, long offset, int maxBytes, long maxWaitMillis) {
+    public PartitionReply fetch(
+            ActorRef<? super PartitionCommand> from, long offset, int maxBytes, long maxWaitMillis) {
         TestProbe<PartitionReply> probe = kit.createTestProbe();
         from.tell(new PartitionCommand.Fetch(++requestId, offset, maxBytes, 1, maxWaitMillis, probe.getRef()));
         return probe.receiveMessage(TIMEOUT);

@@ -1,21 +1,21 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.LogSlice;
-import io.millrace.partition.raft.log.cache.ValidatedSliceCache;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
-import io.millrace.partition.raft.log.cache.ReadAheadCache;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.log.cache.CachedLog;
+import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.cache.CachedLog;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.log.cache.ReadAheadCache;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.log.cache.ValidatedSliceCache;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.segment.SegmentSummary;
-import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.StateMachine;
+import io.millrace.partition.replica.api.LogSlice;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -32,7 +32,14 @@ public final class SimulatedReplicaLog implements ReplicaLog {
         this.blocking = blocking;
         CacheBudget cache = new CacheBudget(new CacheBudget.Limits(cacheBytesMax, cacheBytesMax));
         this.log = new CachedLog(
-                log, offsets, cache, unflushedBytesMax, blocking, new ReadAheadCache(2), new ValidatedSliceCache(2), () -> 0);
+                log,
+                offsets,
+                cache,
+                unflushedBytesMax,
+                blocking,
+                new ReadAheadCache(2),
+                new ValidatedSliceCache(2),
+                () -> 0);
     }
 
     public void onAppended(List<Entry> entries) {
@@ -51,7 +58,8 @@ public final class SimulatedReplicaLog implements ReplicaLog {
         return log.prefixTruncationPoint(index);
     }
 
-    public CompletionStage<Snapshot> buildSnapshot(LogPosition position, Configuration bootstrapConfiguration, StateMachine stateMachine) {
+    public CompletionStage<Snapshot> buildSnapshot(
+            LogPosition position, Configuration bootstrapConfiguration, StateMachine stateMachine) {
         return log.buildSnapshot(position, bootstrapConfiguration, stateMachine, blocking);
     }
 

@@ -1,20 +1,19 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionStatus;
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.hosting.Scrubber;
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.hosting.Scrubber;
+import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.PartitionStatus;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -24,6 +23,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -270,10 +270,11 @@ class StorageFaultTest {
         produceSome();
         awaitCaughtUp(follower);
         corruptFirstRecord(follower);
-        onceInThisSystem(LoggingTestKit.error("the checksum of the frame does not hold")).expect(KIT.system(), () -> {
-            scrubWhile(() -> awaitRebuilt(follower, leader));
-            return null;
-        });
+        onceInThisSystem(LoggingTestKit.error("the checksum of the frame does not hold"))
+                .expect(KIT.system(), () -> {
+                    scrubWhile(() -> awaitRebuilt(follower, leader));
+                    return null;
+                });
         assertThat(group.status(leader).term()).isEqualTo(first.term());
         produceSome();
         group.stop(leader);
@@ -345,7 +346,9 @@ class StorageFaultTest {
         }
         await(() -> assertThat(group.fetch(ref(first), 0, 100, 0)).isInstanceOf(PartitionReply.ReplicaFailed.class));
         LeaderObserved second = group.awaitLeader(first.term());
-        assertThat(second.term()).as("leadership was transferred in a single election").isEqualTo(first.term() + 1);
+        assertThat(second.term())
+                .as("leadership was transferred in a single election")
+                .isEqualTo(first.term() + 1);
         assertThat(group.fetch(ref(second), 0, 100, 0)).isInstanceOf(PartitionReply.Fetched.class);
         awaitRebuilt(leader, second.replica().brokerId());
     }
@@ -364,12 +367,15 @@ class StorageFaultTest {
                 3)) {
             LeaderObserved full = fastGroup.awaitLeader(0);
             int brokerWithSpace = full.replica().brokerId() % 3 + 1;
-            fastDisks.forEach((broker, disk) -> disk.space(broker == brokerWithSpace ? DiskSpace.NORMAL : DiskSpace.LOW));
+            fastDisks.forEach(
+                    (broker, disk) -> disk.space(broker == brokerWithSpace ? DiskSpace.NORMAL : DiskSpace.LOW));
             await(() -> {
-                IntStream.rangeClosed(1, 3).filter(broker -> broker != brokerWithSpace).forEach(broker -> assertThat(
-                                fastGroup.produce(fastGroup.replica(broker), "a"))
-                        .isNotInstanceOf(Produced.class));
-                assertThat(fastGroup.produce(fastGroup.replica(brokerWithSpace), "b")).isInstanceOf(Produced.class);
+                IntStream.rangeClosed(1, 3)
+                        .filter(broker -> broker != brokerWithSpace)
+                        .forEach(broker -> assertThat(fastGroup.produce(fastGroup.replica(broker), "a"))
+                                .isNotInstanceOf(Produced.class));
+                assertThat(fastGroup.produce(fastGroup.replica(brokerWithSpace), "b"))
+                        .isInstanceOf(Produced.class);
             });
         }
     }

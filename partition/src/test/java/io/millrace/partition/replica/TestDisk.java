@@ -1,11 +1,11 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.log.SimulatedStorage;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.log.storage.StorageFile;
+import io.millrace.partition.raft.routing.ReplicaId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;

@@ -1,14 +1,14 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.TransferFailure;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.replica.api.TransferFailure;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -45,9 +45,12 @@ class TransferCandidatesTest {
 
     @Test
     void caughtUpVoterIsEligibleEvenAfterLongQuiescence() {
-        TransferCandidates candidates = candidates(Set.of(2, 3), Map.of(2, peer(true, 90, 95, false), 3, peer(true, 40, 101, false)));
+        TransferCandidates candidates =
+                candidates(Set.of(2, 3), Map.of(2, peer(true, 90, 95, false), 3, peer(true, 40, 101, false)));
         assertThat(candidates.rejectionReason(2)).isEmpty();
-        assertThat(candidates.rejectionReason(3)).as("the missing entries are in flight").isEmpty();
+        assertThat(candidates.rejectionReason(3))
+                .as("the missing entries are in flight")
+                .isEmpty();
     }
 
     @Test
@@ -70,7 +73,8 @@ class TransferCandidatesTest {
 
     @Test
     void candidateOrderRotatesByPartition() {
-        TransferCandidates candidates = candidates(Set.of(2, 3), Map.of(2, peer(true, 100, 101, false), 3, peer(true, 100, 101, false)));
+        TransferCandidates candidates =
+                candidates(Set.of(2, 3), Map.of(2, peer(true, 100, 101, false), 3, peer(true, 100, 101, false)));
         assertThat(candidates.eligible(0)).containsExactly(2, 3);
         assertThat(candidates.eligible(1)).containsExactly(3, 2);
         assertThat(candidates.eligible(2)).containsExactly(2, 3);

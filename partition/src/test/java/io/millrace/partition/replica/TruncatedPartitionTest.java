@@ -1,27 +1,27 @@
 package io.millrace.partition.replica;
 
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.raft.runtime.TransferOutcome;
-import io.millrace.partition.raft.runtime.RaftCommand;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.raft.log.storage.FileStorage;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.Retention;
-import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.replica.api.PartitionReply.OffsetOutOfRange;
-import io.millrace.partition.replica.api.PartitionReply.Produced;
 import io.millrace.partition.producer.DedupBounds;
 import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.raft.log.Retention;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.runtime.RaftCommand;
+import io.millrace.partition.raft.runtime.TransferOutcome;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionReply.OffsetOutOfRange;
+import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionSettings;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -105,7 +105,8 @@ class TruncatedPartitionTest {
             }
             OffsetOutOfRange outOfRange = (OffsetOutOfRange) group.fetch(successor, 0, 1 << 20, 0);
             assertThat(outOfRange.earliest()).isBetween(1L, BATCHES / 2L);
-            assertThat(group.fetch(successor, outOfRange.earliest(), 1 << 20, 0)).isInstanceOf(PartitionReply.Fetched.class);
+            assertThat(group.fetch(successor, outOfRange.earliest(), 1 << 20, 0))
+                    .isInstanceOf(PartitionReply.Fetched.class);
         }
     }
 

@@ -157,6 +157,9 @@ final class Broker<P extends SimulatedBrokers.BrokerProcess> extends Machine {
     }
 
     private List<Shell> running() {
-        return members.stream().map(SimulatedMember::shell).filter(Objects::nonNull).toList();
+        return members.stream()
+                .map(SimulatedMember::shell)
+                .filter(Objects::nonNull)
+                .toList();
     }
 }

@@ -11,7 +11,11 @@ final class BrokerChaos extends FaultInjector {
     private final SimulatedBrokers<?> brokers;
 
     BrokerChaos(SimulatedBrokers<?> brokers, Environment environment, FaultProfile faults, SplittableRandom random) {
-        super(environment, faults, brokers.all().stream().map(broker -> broker.id).toList(), random);
+        super(
+                environment,
+                faults,
+                brokers.all().stream().map(broker -> broker.id).toList(),
+                random);
         this.brokers = brokers;
     }
 
@@ -33,8 +37,10 @@ final class BrokerChaos extends FaultInjector {
             case LOST_DISK -> {
                 return loseDisk(broker);
             }
-            case TRANSFER_REQUESTED -> leaders().forEach(leader -> leader.deliver(new Input.TransferLeadership(anyNode())));
-            case PREFIX_TRUNCATION_REQUESTED -> running().forEach(member -> member.partition().truncatePrefix());
+            case TRANSFER_REQUESTED ->
+                leaders().forEach(leader -> leader.deliver(new Input.TransferLeadership(anyNode())));
+            case PREFIX_TRUNCATION_REQUESTED ->
+                running().forEach(member -> member.partition().truncatePrefix());
             default -> throw new IllegalArgumentException(fault + " cannot be injected into a broker");
         }
         return true;
@@ -61,8 +67,8 @@ final class BrokerChaos extends FaultInjector {
     /** Wipes the broker's disk, but only if every group can tolerate the loss. */
     private boolean loseDisk(Broker<?> broker) {
         boolean mayBeLost = brokers.worlds().stream()
-                .allMatch(
-                        group -> group.membershipChanges.mayLoseDataOf(Objects.requireNonNull(group.members.get(broker.id))));
+                .allMatch(group ->
+                        group.membershipChanges.mayLoseDataOf(Objects.requireNonNull(group.members.get(broker.id))));
         if (mayBeLost) {
             broker.loseDisk();
         }

@@ -37,8 +37,8 @@ public final class BugHunt {
 
     static @Nullable Property violatedProperty(ShellBehavior behavior, Set<Property> unchecked, long seed, long steps) {
         try {
-            SimulatedCluster cluster =
-                    new SimulatedCluster(Scenario.ofSeed(seed), behavior, unchecked, ObservableStateMachine::ofPartition);
+            SimulatedCluster cluster = new SimulatedCluster(
+                    Scenario.ofSeed(seed), behavior, unchecked, ObservableStateMachine::ofPartition);
             cluster.run(steps);
             cluster.heal();
             return null;

@@ -29,9 +29,7 @@ final class Chaos extends FaultInjector {
             case POWER_FAILURE -> crash(true);
             case POWER_FAILURE_OF_ALL -> crashAll();
             case POWER_FAILURE_IN_DISK_OPERATION ->
-                onSomeDisk(
-                        "power will fail during a disk operation",
-                        disk -> disk.haltAfter(random.nextInt(12)));
+                onSomeDisk("power will fail during a disk operation", disk -> disk.haltAfter(random.nextInt(12)));
             case FSYNC_ERROR -> onSomeDisk("an fsync will fail", disk -> disk.failFlushAfter(random.nextInt(4)));
             case WRITE_ERROR -> onSomeDisk("a write will fail", disk -> disk.failWriteAfter(random.nextInt(8)));
             case DISK_FULL -> fillDisk();
@@ -194,7 +192,8 @@ final class Chaos extends FaultInjector {
      */
     private boolean flipBit() {
         SimulatedMember member = anyOf(members());
-        if (world.scenario.faults().equals(FaultProfile.REASSIGNMENTS) || !world.membershipChanges.mayLoseDataOf(member)) {
+        if (world.scenario.faults().equals(FaultProfile.REASSIGNMENTS)
+                || !world.membershipChanges.mayLoseDataOf(member)) {
             return false;
         }
         if (!member.disk.flipBit(random)) {

@@ -59,7 +59,8 @@ final class Clients {
             int records = uniformSize ? 1 : 1 + random.nextInt(3);
             int paddingBytes = uniformSize ? 0 : random.nextInt(32);
             long first = world.history.append(records);
-            leader.partition().produce(new SimulatedPartition.Produce(first, records, Batches.of(first, records, paddingBytes)));
+            leader.partition()
+                    .produce(new SimulatedPartition.Produce(first, records, Batches.of(first, records, paddingBytes)));
         }
     }
 

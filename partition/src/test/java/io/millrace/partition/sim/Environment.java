@@ -68,7 +68,8 @@ final class Environment {
         } catch (SimulationFailure e) {
             throw new SimulationFailure(e, report(scenario));
         } catch (RuntimeException e) {
-            SimulationFailure failure = new SimulationFailure(Property.INTERNAL_INVARIANTS, String.valueOf(e.getMessage()));
+            SimulationFailure failure =
+                    new SimulationFailure(Property.INTERNAL_INVARIANTS, String.valueOf(e.getMessage()));
             failure.initCause(e);
             throw new SimulationFailure(failure, report(scenario));
         }

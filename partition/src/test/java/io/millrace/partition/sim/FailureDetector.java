@@ -63,7 +63,8 @@ final class FailureDetector {
         return quiesceCount;
     }
 
-    private void scheduleCheck(Shell quiesced, Set<NodeId> nodes, Map<NodeId, Integer> startCounts, boolean suspicious) {
+    private void scheduleCheck(
+            Shell quiesced, Set<NodeId> nodes, Map<NodeId, Integer> startCounts, boolean suspicious) {
         world.timeline.after(1 + random.nextLong(CHECK_INTERVAL_MICROS_MAX), () -> {
             if (quiesced.hasStopped() || quiesced.watched() != nodes) {
                 return;
@@ -71,7 +72,8 @@ final class FailureDetector {
             boolean falseAlarm = !world.faults.equals(FaultProfile.NONE) && random.nextInt(30) == 0;
             boolean suspectsAny = false;
             for (Map.Entry<NodeId, Integer> node : startCounts.entrySet()) {
-                boolean lost = world.behavior.detectsFailures() && isLost(quiesced.id(), node.getKey(), node.getValue());
+                boolean lost =
+                        world.behavior.detectsFailures() && isLost(quiesced.id(), node.getKey(), node.getValue());
                 suspectsAny |= lost;
                 if (falseAlarm || (lost && suspicious)) {
                     quiesced.deliver(new Input.PeerUnreachable(node.getKey()));

@@ -26,8 +26,9 @@ abstract class FaultInjector {
         this.faults = faults;
         this.nodes = new ArrayList<>(nodes);
         this.random = random;
-        this.totalWeight =
-                faults.faultWeights().values().stream().mapToInt(weight -> weight).sum();
+        this.totalWeight = faults.faultWeights().values().stream()
+                .mapToInt(weight -> weight)
+                .sum();
     }
 
     /** Injects the fault, and returns whether that was possible. */

@@ -41,7 +41,8 @@ record FaultProfile(
 
     static final long STALL_MICROS = 4_000_000;
 
-    static final FaultProfile NONE = new FaultProfile("none", Network.GOOD, 0, 0, 1_000_000, Map.of(Fault.CHANGE_REQUESTED, 1));
+    static final FaultProfile NONE =
+            new FaultProfile("none", Network.GOOD, 0, 0, 1_000_000, Map.of(Fault.CHANGE_REQUESTED, 1));
 
     private static final Map<Fault, Integer> PARTITIONS =
             weights(Fault.NETWORK_HEALED, 4, Fault.NETWORK_PARTITION, 4, Fault.ONE_WAY_PARTITION, 2);
@@ -90,13 +91,27 @@ record FaultProfile(
                     1,
                     DISK_ERRORS,
                     2,
-                    weights(Fault.TRANSFER_REQUESTED, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 2, Fault.CAMPAIGN, 1, Fault.SLOW_DISK, 1),
+                    weights(
+                            Fault.TRANSFER_REQUESTED,
+                            1,
+                            Fault.PREFIX_TRUNCATION_REQUESTED,
+                            2,
+                            Fault.CAMPAIGN,
+                            1,
+                            Fault.SLOW_DISK,
+                            1),
                     1,
                     weights(Fault.LOST_DISK, 1, Fault.BIT_FLIP, 1)));
 
     /** The profiles from which a seed selects. */
     static final List<FaultProfile> PROFILES = List.of(
-            new FaultProfile("calm", Network.GOOD, 0, 0, 1_000_000, weights(Fault.CHANGE_REQUESTED, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 1)),
+            new FaultProfile(
+                    "calm",
+                    Network.GOOD,
+                    0,
+                    0,
+                    1_000_000,
+                    weights(Fault.CHANGE_REQUESTED, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 1)),
             new FaultProfile("slow disks", Network.GOOD, 0, 0.05, 500_000, weights(Fault.SLOW_DISK, 1)),
             new FaultProfile(
                     "lossy",
@@ -216,7 +231,14 @@ record FaultProfile(
                     0.001,
                     1_500_000,
                     combine(
-                            6, CRASHES, 2, PAUSES, 2, PARTITIONS, 2, weights(Fault.TRANSFER_REQUESTED, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 2))),
+                            6,
+                            CRASHES,
+                            2,
+                            PAUSES,
+                            2,
+                            PARTITIONS,
+                            2,
+                            weights(Fault.TRANSFER_REQUESTED, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 2))),
             new FaultProfile(
                     "brokers are partitioned",
                     USUAL,
@@ -224,21 +246,44 @@ record FaultProfile(
                     0.001,
                     1_500_000,
                     combine(
-                            8, PARTITIONS, 1, CRASHES, 2, PAUSES, 2, weights(Fault.TRANSFER_REQUESTED, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 2))),
+                            8,
+                            PARTITIONS,
+                            1,
+                            CRASHES,
+                            2,
+                            PAUSES,
+                            2,
+                            weights(Fault.TRANSFER_REQUESTED, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 2))),
             new FaultProfile(
                     "brokers pause",
                     USUAL,
                     0,
                     0.001,
                     1_000_000,
-                    combine(8, PAUSES, 1, CRASHES, 1, PARTITIONS, 2, weights(Fault.SLOW_DISK, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 2))),
+                    combine(
+                            8,
+                            PAUSES,
+                            1,
+                            CRASHES,
+                            1,
+                            PARTITIONS,
+                            2,
+                            weights(Fault.SLOW_DISK, 1, Fault.PREFIX_TRUNCATION_REQUESTED, 2))),
             new FaultProfile(
                     "brokers lose their disks",
                     USUAL,
                     0.00001,
                     0.001,
                     1_500_000,
-                    combine(3, weights(Fault.LOST_DISK, 1), 2, CRASHES, 1, PARTITIONS, 1, weights(Fault.PREFIX_TRUNCATION_REQUESTED, 1))));
+                    combine(
+                            3,
+                            weights(Fault.LOST_DISK, 1),
+                            2,
+                            CRASHES,
+                            1,
+                            PARTITIONS,
+                            1,
+                            weights(Fault.PREFIX_TRUNCATION_REQUESTED, 1))));
 
     FaultProfile {
         faultWeights = new EnumMap<>(faultWeights);

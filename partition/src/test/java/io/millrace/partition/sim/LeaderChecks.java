@@ -1,11 +1,11 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.Role;
 import java.util.HashMap;
 import java.util.Map;

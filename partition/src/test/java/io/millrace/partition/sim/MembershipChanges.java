@@ -1,12 +1,12 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.MembershipChange;
 import io.millrace.partition.raft.membership.MembershipChange.AddLearner;
 import io.millrace.partition.raft.membership.MembershipChange.Demote;
 import io.millrace.partition.raft.membership.MembershipChange.Promote;
 import io.millrace.partition.raft.membership.MembershipChange.Remove;
+import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,5 @@
 package io.millrace.partition.sim;
 
-import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
@@ -10,6 +8,8 @@ import java.io.IOException;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
@@ -95,7 +95,11 @@ class MutatedCoreTest {
                     ELECTION,
                     "&& response.term() == state.term() && response.granted()",
                     "&& response.granted()"),
-            Mutant.of("half of the voters count as a majority", QUORUM, "count > voters.size() / 2", "count >= voters.size() / 2.0"),
+            Mutant.of(
+                    "half of the voters count as a majority",
+                    QUORUM,
+                    "count > voters.size() / 2",
+                    "count >= voters.size() / 2.0"),
             Mutant.of(
                     "entries are committed by half of the voters",
                     QUORUM,
@@ -124,10 +128,7 @@ class MutatedCoreTest {
                     "(log.durableIndex())",
                     "(log.lastIndex())"),
             Mutant.of(
-                    "a conflicting entry is not truncated",
-                    RAFT_LOG,
-                    "truncateFrom(entry.index(), out);",
-                    "continue;"),
+                    "a conflicting entry is not truncated", RAFT_LOG, "truncateFrom(entry.index(), out);", "continue;"),
             Mutant.of(
                     "a resent batch truncates a newer one",
                     RAFT_LOG,
@@ -143,8 +144,7 @@ class MutatedCoreTest {
             new Mutant(
                     "the verified index is not reset when the leader changes",
                     List.of(
-                            new Patch(
-                                    STATE, "log.resetVerified();", ""),
+                            new Patch(STATE, "log.resetVerified();", ""),
                             new Patch(RAFT_LOG, "check(index > verifiedIndex,", "check(true,"))),
             Mutant.of(
                     "a leader does not step down without a majority",
@@ -204,9 +204,7 @@ class MutatedCoreTest {
             new Mutant(
                     "a snapshot replaces a log that contains its position, dropping a committed tail",
                     List.of(
-                            new Patch(
-                                    SNAPSHOTS, "if (log.matchesAt(position)) {",
-                                    "if (request.offset() < 0) {"),
+                            new Patch(SNAPSHOTS, "if (log.matchesAt(position)) {", "if (request.offset() < 0) {"),
                             new Patch(RAFT_LOG, "check(!matchesAt(position),", "check(true,"))),
             new Mutant(
                     "the log prefix is truncated beyond the commit index",
@@ -265,11 +263,7 @@ class MutatedCoreTest {
                             "snapshotPaused = nowMillis - lastActiveMillis > settings.electionTimeoutMillisMin();",
                             "")
                     .lastFoundIn(57),
-            Mutant.of(
-                    "unwritten entries are not pinned in the cache",
-                    CACHE,
-                    "cache.pinFrom(index + 1);",
-                    ""),
+            Mutant.of("unwritten entries are not pinned in the cache", CACHE, "cache.pinFrom(index + 1);", ""),
             Mutant.of(
                     "a truncation does not rewind the next offset",
                     OFFSETS,
@@ -279,10 +273,10 @@ class MutatedCoreTest {
     /** Reports all stale patches at once, without compiling or simulating anything. */
     @Test
     void everyPatchMatchesItsSource() {
-        assertSoftly(softly -> MUTANTS.forEach(mutant -> softly.assertThatCode(
-                        () -> MutatedSources.patchedSources(mutant.patches()))
-                .as(mutant.name())
-                .doesNotThrowAnyException()));
+        assertSoftly(softly ->
+                MUTANTS.forEach(mutant -> softly.assertThatCode(() -> MutatedSources.patchedSources(mutant.patches()))
+                        .as(mutant.name())
+                        .doesNotThrowAnyException()));
     }
 
     @ParameterizedTest(name = "{0}")

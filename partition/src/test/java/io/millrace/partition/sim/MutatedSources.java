@@ -1,8 +1,5 @@
 package io.millrace.partition.sim;
 
-import java.util.stream.Collectors;
-import java.util.regex.Pattern;
-import java.util.regex.MatchResult;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -15,6 +12,9 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import javax.tools.ForwardingJavaFileManager;
 import javax.tools.JavaCompiler;
 import javax.tools.JavaFileManager;
@@ -40,7 +40,8 @@ public final class MutatedSources extends ClassLoader {
          * @throws IllegalStateException unless the original text occurs exactly once
          */
         String applyTo(String source) {
-            List<MatchResult> matches = tokensOf(original).matcher(source).results().toList();
+            List<MatchResult> matches =
+                    tokensOf(original).matcher(source).results().toList();
             if (matches.size() != 1) {
                 throw new IllegalStateException("'" + original + "' occurs " + matches.size() + " times in " + className
                         + " instead of once; update the mutant to match the source");

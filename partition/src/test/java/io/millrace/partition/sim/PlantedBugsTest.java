@@ -1,19 +1,18 @@
 package io.millrace.partition.sim;
 
-import org.junit.jupiter.api.Tag;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.core.BrokenRules;
 import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.TermHistory;
 import java.util.ArrayList;
@@ -25,6 +24,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.FieldSource;
 
@@ -138,12 +138,14 @@ class PlantedBugsTest {
                     return true;
                 }
             }),
-            new PlantedBug("a client is acknowledged when its index is committed, even by another leader", new ShellBehavior() {
-                @Override
-                boolean abandonsWhenDeposed() {
-                    return false;
-                }
-            }),
+            new PlantedBug(
+                    "a client is acknowledged when its index is committed, even by another leader",
+                    new ShellBehavior() {
+                        @Override
+                        boolean abandonsWhenDeposed() {
+                            return false;
+                        }
+                    }),
             new PlantedBug("a leader serves before its own first entry is committed", new ShellBehavior() {
                 @Override
                 boolean servesOnlyAfterOwnEntry() {
@@ -240,7 +242,8 @@ class PlantedBugsTest {
             new PlantedBug("a member that lost its disk votes immediately", new ShellBehavior() {
                 @Override
                 HardState rebuilt(HardState recovering) {
-                    return new HardState(recovering.term(), recovering.vote(), recovering.incarnation(), false, List.of());
+                    return new HardState(
+                            recovering.term(), recovering.vote(), recovering.incarnation(), false, List.of());
                 }
             }),
             new PlantedBug(EARLY_MEMBERSHIP_CHANGE, new ShellBehavior() {
@@ -288,8 +291,7 @@ class PlantedBugsTest {
             }));
 
     static final List<PlantedBug> NOTICEABLE_BUGS = BUGS.stream()
-            .filter(bug ->
-                    !bug.name().equals(LOST_VOTE) && !bug.name().equals(EARLY_MEMBERSHIP_CHANGE))
+            .filter(bug -> !bug.name().equals(LOST_VOTE) && !bug.name().equals(EARLY_MEMBERSHIP_CHANGE))
             .toList();
 
     private static Message withFirstPayloadChanged(Message.AppendRequest append) {

@@ -19,7 +19,10 @@ class ReassignmentSimulationTest {
     void groupsReachTheirTargetMembers() throws InterruptedException {
         Simulation simulation = new Simulation(
                 seed -> new SimulatedCluster(
-                        Scenario.ofSeed(seed).withReassignments(), ShellBehavior.CORRECT, Set.of(), ObservableStateMachine::ofPartition),
+                        Scenario.ofSeed(seed).withReassignments(),
+                        ShellBehavior.CORRECT,
+                        Set.of(),
+                        ObservableStateMachine::ofPartition),
                 1,
                 EVENTS);
         assertThat(simulation.run(SEEDS, THREADS, () -> false).map(Simulation.Failure::cause))

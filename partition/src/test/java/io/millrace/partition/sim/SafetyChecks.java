@@ -1,15 +1,15 @@
 package io.millrace.partition.sim;
 
 import com.google.errorprone.annotations.FormatMethod;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.MembershipCodec;
+import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotCodec;
@@ -321,7 +321,9 @@ final class SafetyChecks {
     }
 
     private Membership latestIn(NavigableMap<Long, Membership> byIndex) {
-        return byIndex.isEmpty() ? world.bootstrapMembership() : byIndex.lastEntry().getValue();
+        return byIndex.isEmpty()
+                ? world.bootstrapMembership()
+                : byIndex.lastEntry().getValue();
     }
 
     /**
@@ -411,9 +413,16 @@ final class SafetyChecks {
         long from = before == null ? 0 : before;
         check(upTo >= from, Property.COMMITTED_IS_IMMUTABLE, "commit index of %s went from %s to %s", node, from, upTo);
         LongList log = logOf(node);
-        check(upTo <= log.size(), Property.COMMITTED_IS_IMMUTABLE, "%s commits index %s, but has only %s entries", node, upTo, log.size());
         check(
-                !by.considersItselfLeader() || by.entryAt(upTo).term() == by.core().term(),
+                upTo <= log.size(),
+                Property.COMMITTED_IS_IMMUTABLE,
+                "%s commits index %s, but has only %s entries",
+                node,
+                upTo,
+                log.size());
+        check(
+                !by.considersItselfLeader()
+                        || by.entryAt(upTo).term() == by.core().term(),
                 Property.COMMITS_BY_OWN_TERM,
                 "leader %s of term %s commits up to entry %s, which is from an earlier term",
                 node,

@@ -36,14 +36,14 @@ record Scenario(
         long commitNoticeMillis = new long[] {0, 10, 50}[random.nextInt(3)];
         RaftSettings defaults = RaftSettings.DEFAULT;
         RaftSettings settings = new RaftSettings(
-                        defaults.heartbeatMillis(),
-                        defaults.electionTimeoutMillisMin(),
-                        // a narrow range causes many split votes
-                        random.nextBoolean() ? defaults.electionTimeoutMillisMax() : 520,
-                        commitNoticeMillis,
-                        random.nextBoolean() ? defaults.appendBytesMax() : 200 + random.nextInt(800),
-                        random.nextBoolean() ? defaults.inflightBytesMax() : 400 + random.nextInt(2_400),
-                        random.nextBoolean() ? defaults.inflightMessagesMax() : 2 + random.nextInt(4));
+                defaults.heartbeatMillis(),
+                defaults.electionTimeoutMillisMin(),
+                // a narrow range causes many split votes
+                random.nextBoolean() ? defaults.electionTimeoutMillisMax() : 520,
+                commitNoticeMillis,
+                random.nextBoolean() ? defaults.appendBytesMax() : 200 + random.nextInt(800),
+                random.nextBoolean() ? defaults.inflightBytesMax() : 400 + random.nextInt(2_400),
+                random.nextBoolean() ? defaults.inflightMessagesMax() : 2 + random.nextInt(4));
         LogSettings log = new LogSettings(
                 300 + random.nextInt(3_000),
                 100 + random.nextInt(500),

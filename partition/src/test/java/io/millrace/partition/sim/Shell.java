@@ -1,25 +1,25 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.log.EntriesUnavailableException;
 import io.millrace.partition.raft.log.LogCorruptedException;
-import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.model.TermHistory;
 import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.replica.SimulatedReplicaLog;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -570,8 +570,8 @@ final class Shell implements SimulatedLogWriter.Listener {
                     .sum();
             lastIndex = request.firstIndex() + entries.size() - 1;
         }
-        inbox.addFirst(
-                new Command.Step(new Input.Sent(request.to(), request.term(), request.firstIndex(), lastIndex, sizeBytes)));
+        inbox.addFirst(new Command.Step(
+                new Input.Sent(request.to(), request.term(), request.firstIndex(), lastIndex, sizeBytes)));
     }
 
     private void send(Message message) {

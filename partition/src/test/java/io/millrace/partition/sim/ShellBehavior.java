@@ -1,12 +1,12 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.core.RaftCore;
 import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.TermHistory;
 import java.util.List;

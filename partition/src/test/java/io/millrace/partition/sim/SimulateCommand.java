@@ -21,7 +21,9 @@ import picocli.CommandLine.Spec;
         name = "simulate",
         mixinStandardHelpOptions = true,
         description = {
-            "Simulate Raft groups with injected faults, using the real core, log and partition state on simulated" + " disks, network and clocks. After every event, check that no acknowledged record is lost," + " changed or reordered.",
+            "Simulate Raft groups with injected faults, using the real core, log and partition state on simulated"
+                    + " disks, network and clocks. After every event, check that no acknowledged record is lost,"
+                    + " changed or reordered.",
             "The same seed and number of steps give the same history, so a failure can be replayed."
         },
         footer = {
@@ -56,13 +58,17 @@ public final class SimulateCommand implements Callable<Integer> {
     @Option(names = "--from", paramLabel = "N", description = "The first seed (default: ${DEFAULT-VALUE}).")
     private long from = 1;
 
-    @Option(names = "--threads", paramLabel = "T", description = "Number of seeds to run in parallel (default: one per CPU).")
+    @Option(
+            names = "--threads",
+            paramLabel = "T",
+            description = "Number of seeds to run in parallel (default: one per CPU).")
     private int threads = Runtime.getRuntime().availableProcessors();
 
     @Option(
             names = "--steps",
             paramLabel = "S",
-            description = "Number of events per seed before faults stop and the group must recover (default: ${DEFAULT-VALUE}).")
+            description =
+                    "Number of events per seed before faults stop and the group must recover (default: ${DEFAULT-VALUE}).")
     private long steps = 10_000;
 
     /** Runs the command and exits with its status. */

@@ -76,14 +76,16 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
     }
 
     /** Bootstraps a new group. Each member starts when its broker's process runs it. */
-    public SimulatedGroup bootstrap(String name, Collection<Integer> voters, Supplier<ObservableStateMachine> stateMachines) {
+    public SimulatedGroup bootstrap(
+            String name, Collection<Integer> voters, Supplier<ObservableStateMachine> stateMachines) {
         long requestEveryMicros = 50_000L << random.nextInt(4);
         World world = new World(
                 name,
                 environment,
                 brokers,
                 nodes(voters),
-                Scenario.ofSeed(random.nextLong(), 3).onBrokers(healed ? FaultProfile.NONE : faults, requestEveryMicros),
+                Scenario.ofSeed(random.nextLong(), 3)
+                        .onBrokers(healed ? FaultProfile.NONE : faults, requestEveryMicros),
                 ShellBehavior.CORRECT,
                 unchecked,
                 stateMachines,
@@ -171,8 +173,8 @@ public final class SimulatedBrokers<P extends SimulatedBrokers.BrokerProcess> {
 
     /** Runs until the condition holds, and fails if that takes longer than {@code millisMax}. */
     public void runUntil(Supplier<String> what, long millisMax, BooleanSupplier condition) {
-        withFailureReport(() ->
-                environment.runUntil(what, environment.timeline.nowMillis() + millisMax, millisMax * EVENTS_PER_MILLI_MAX, condition));
+        withFailureReport(() -> environment.runUntil(
+                what, environment.timeline.nowMillis() + millisMax, millisMax * EVENTS_PER_MILLI_MAX, condition));
     }
 
     private void withFailureReport(Runnable action) {

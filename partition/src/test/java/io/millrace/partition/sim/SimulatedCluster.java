@@ -42,7 +42,10 @@ final class SimulatedCluster {
      * @param stateMachines creates a state machine for each run of each member
      */
     SimulatedCluster(
-            Scenario scenario, ShellBehavior behavior, Set<Property> unchecked, Supplier<ObservableStateMachine> stateMachines) {
+            Scenario scenario,
+            ShellBehavior behavior,
+            Set<Property> unchecked,
+            Supplier<ObservableStateMachine> stateMachines) {
         this.scenario = scenario;
         SplittableRandom random = new SplittableRandom(scenario.seed());
         this.world = World.singleGroup(scenario, behavior, unchecked, stateMachines, random.split());
@@ -145,8 +148,10 @@ final class SimulatedCluster {
                 world.timeline.nowMillis() + RECOVERY_MILLIS,
                 () -> !world.group().isEmpty()
                         && world.group().stream().allMatch(shell -> shell.core().isQuiesced()));
-        Shell leader =
-                world.group().stream().filter(Shell::considersItselfLeader).findFirst().orElseThrow();
+        Shell leader = world.group().stream()
+                .filter(Shell::considersItselfLeader)
+                .findFirst()
+                .orElseThrow();
         boolean hasQuorumWithoutLeader = leader.core().membership().voters().size() >= 3
                 && world.members.values().stream().allMatch(SimulatedMember::isHealthy);
         if (!hasQuorumWithoutLeader) {
@@ -162,7 +167,8 @@ final class SimulatedCluster {
 
     private void proposeIfIdle() {
         if (world.shells().stream()
-                .noneMatch(shell -> shell.considersItselfLeader() && shell.partition().hasPendingProposals())) {
+                .noneMatch(shell ->
+                        shell.considersItselfLeader() && shell.partition().hasPendingProposals())) {
             clients.produce();
         }
     }

@@ -1,10 +1,10 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.SimulatedStorage;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.segment.SegmentSummary;
-import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.log.SimulatedStorage;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.snapshot.Snapshot;

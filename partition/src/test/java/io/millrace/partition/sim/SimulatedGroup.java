@@ -1,8 +1,8 @@
 package io.millrace.partition.sim;
 
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.protocol.record.RecordBatch;
 import java.nio.ByteBuffer;

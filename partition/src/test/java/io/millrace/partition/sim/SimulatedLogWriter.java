@@ -1,8 +1,8 @@
 package io.millrace.partition.sim;
 
+import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import java.io.IOException;

@@ -2,10 +2,10 @@ package io.millrace.partition.sim;
 
 import io.millrace.partition.raft.log.LogCorruptedException;
 import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import java.io.IOException;
@@ -51,7 +51,8 @@ final class SimulatedMember {
         this.clock = machine.clock;
         this.world = world;
         this.random = random;
-        this.journal = new SimulatedJournal(world.isBootstrapVoter(id) ? HardState.INITIAL : recoveringState(0, Optional.empty()));
+        this.journal = new SimulatedJournal(
+                world.isBootstrapVoter(id) ? HardState.INITIAL : recoveringState(0, Optional.empty()));
         this.disk = new SimulatedDisk(world.scenario.log(), random.split(), new SimulatedDisk.Observer() {
             @Override
             public void onTruncated(List<Entry> entries) {
@@ -71,7 +72,12 @@ final class SimulatedMember {
             @Override
             public void onFlushedEntriesLost(int flushed, int found) {
                 world.checks.check(
-                        corrupted, Property.LOG_DURABILITY, "%s flushed %s entries but recovered %s", id, flushed, found);
+                        corrupted,
+                        Property.LOG_DURABILITY,
+                        "%s flushed %s entries but recovered %s",
+                        id,
+                        flushed,
+                        found);
                 world.counts.count(Fault.UNDETECTABLE_CORRUPTION);
                 // the member cannot detect this; continuing would only exercise that documented limitation
                 lostFlushedEntries = true;
@@ -175,7 +181,8 @@ final class SimulatedMember {
     private void rebuildFromJournal() {
         loseLog();
         HardState before = journal.durable();
-        restartAsNewIncarnation(HardState.recovering(before.term(), before.vote(), HardState.nextIncarnation(before.incarnation())));
+        restartAsNewIncarnation(
+                HardState.recovering(before.term(), before.vote(), HardState.nextIncarnation(before.incarnation())));
     }
 
     private void loseLog() {
@@ -324,7 +331,8 @@ final class SimulatedMember {
 
     /** Records that a read has detected corruption. */
     void onCorruptionDetected(LogCorruptedException corruption) {
-        world.checks.check(corrupted, Property.LOG_DURABILITY, "%s: %s, but no corruption was injected", id, corruption);
+        world.checks.check(
+                corrupted, Property.LOG_DURABILITY, "%s: %s, but no corruption was injected", id, corruption);
         world.counts.count(Fault.CORRUPTION_DETECTED);
         world.trace.fault(id, "cannot read its log: " + corruption.getMessage());
     }

@@ -1,15 +1,15 @@
 package io.millrace.partition.sim;
 
 import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.snapshot.Snapshot;
-import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.replica.SimulatedReplicaLog;
+import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import io.millrace.protocol.record.RecordBatches;
 import java.util.ArrayDeque;

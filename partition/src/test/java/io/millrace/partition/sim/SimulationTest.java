@@ -23,7 +23,8 @@ class SimulationTest {
         double seconds = (System.nanoTime() - startNanos) / 1e9;
         simulation.totals(totals -> {
             System.out.printf(
-                    "%d seeds, %d events, %.1f h of virtual time, %d requests acknowledged, %d reads, " + "%d times quiesced, %.1f s, %.0f events/s%n%s%n",
+                    "%d seeds, %d events, %.1f h of virtual time, %d requests acknowledged, %d reads, "
+                            + "%d times quiesced, %.1f s, %.0f events/s%n%s%n",
                     totals.seeds,
                     totals.events,
                     totals.virtualHours(),

@@ -53,9 +53,13 @@ class SlowDiskTest {
         long baseline = maxLatencyMicros(500);
         slowDown(new NodeId(leader.value() % 3 + 1));
         long withSlowFollower = maxLatencyMicros(500);
-        System.out.printf("maximum latency of 500 requests: %d µs normally, %d µs with a slow follower%n", baseline, withSlowFollower);
+        System.out.printf(
+                "maximum latency of 500 requests: %d µs normally, %d µs with a slow follower%n",
+                baseline, withSlowFollower);
         assertThat(baseline).isLessThan(15_000);
-        assertThat(withSlowFollower).as("a sync on the slow follower takes up to 3 s").isLessThan(15_000);
+        assertThat(withSlowFollower)
+                .as("a sync on the slow follower takes up to 3 s")
+                .isLessThan(15_000);
         assertThat(cluster.runUntilServed()).isEqualTo(leader);
     }
 
@@ -75,6 +79,8 @@ class SlowDiskTest {
                 .as("only one election, caused by the transfer")
                 .isEqualTo(term + 1);
         assertThat(maxLatencyMicros(500)).isLessThan(30_000);
-        assertThat(cluster.runUntilServed()).as("leadership stays with the new leader").isEqualTo(next);
+        assertThat(cluster.runUntilServed())
+                .as("leadership stays with the new leader")
+                .isEqualTo(next);
     }
 }

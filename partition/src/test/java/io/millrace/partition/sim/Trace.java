@@ -1,8 +1,8 @@
 package io.millrace.partition.sim;
 
 import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Role;
 import java.util.ArrayList;

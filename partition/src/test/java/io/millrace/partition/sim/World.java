@@ -44,14 +44,16 @@ final class World {
             Set<Property> unchecked,
             Supplier<ObservableStateMachine> stateMachines,
             SplittableRandom random) {
-        Environment environment = new Environment(random.split(), scenario.faults().network());
+        Environment environment =
+                new Environment(random.split(), scenario.faults().network());
         NavigableMap<NodeId, Machine> machines = new TreeMap<>();
         for (int i = 1; i <= scenario.size() + scenario.learners(); i++) {
             machines.put(new NodeId(i), new Machine(environment.timeline));
         }
         NavigableSet<NodeId> bootstrapVoters = new TreeSet<>(
                 machines.headMap(new NodeId(scenario.size()), true).keySet());
-        return new World("", environment, machines, bootstrapVoters, scenario, behavior, unchecked, stateMachines, random);
+        return new World(
+                "", environment, machines, bootstrapVoters, scenario, behavior, unchecked, stateMachines, random);
     }
 
     /**

@@ -38,7 +38,8 @@ public interface FrameHandler {
             public boolean onFrameStart(int bytes) {
                 int limit = frameBytesMax.getAsInt();
                 if (bytes > limit) {
-                    throw new IllegalArgumentException("frame is too large: " + bytes + " bytes; the limit is " + limit);
+                    throw new IllegalArgumentException(
+                            "frame is too large: " + bytes + " bytes; the limit is " + limit);
                 }
                 return true;
             }

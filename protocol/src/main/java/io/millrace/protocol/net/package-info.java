@@ -5,6 +5,6 @@
  * <p>A frame is a 4-byte big-endian length followed by that many bytes. This package does not interpret the payload.
  */
 @NullMarked
-package io.millrace.protocol.link;
+package io.millrace.protocol.net;
 
 import org.jspecify.annotations.NullMarked;

@@ -60,7 +60,8 @@ final class Codec {
             if (compression == Compression.SNAPPY) {
                 return SnappyBlocks.compress(uncompressed);
             }
-            ByteArrayOutputStream compressed = new ByteArrayOutputStream(uncompressed.size() / 2 + CAPACITY_INITIAL_MIN);
+            ByteArrayOutputStream compressed =
+                    new ByteArrayOutputStream(uncompressed.size() / 2 + CAPACITY_INITIAL_MIN);
             try (OutputStream out = compressingStream(compression, compressed)) {
                 out.write(uncompressed.unsafeArray(), uncompressed.unsafeOffset(), uncompressed.size());
             }

@@ -75,11 +75,15 @@ public final class RecordBatch {
         // shorter than a v2 header.
         if (present > BatchLayout.MAGIC && array[start + BatchLayout.MAGIC] != BatchLayout.MAGIC_V2) {
             throw new CorruptRecordBatchException(
-                    Reason.BAD_MAGIC, position, "unsupported format version " + array[start + BatchLayout.MAGIC] + "; expected 2");
+                    Reason.BAD_MAGIC,
+                    position,
+                    "unsupported format version " + array[start + BatchLayout.MAGIC] + "; expected 2");
         }
         if (present < HEADER_SIZE) {
             throw new CorruptRecordBatchException(
-                    Reason.TRUNCATED, position, "only " + present + " bytes are present, but the header requires " + HEADER_SIZE);
+                    Reason.TRUNCATED,
+                    position,
+                    "only " + present + " bytes are present, but the header requires " + HEADER_SIZE);
         }
         int length = getInt(array, start + BatchLayout.BATCH_LENGTH);
         if (length < HEADER_SIZE - BatchLayout.LENGTH_OVERHEAD) {
@@ -90,7 +94,8 @@ public final class RecordBatch {
             throw new CorruptRecordBatchException(
                     Reason.TRUNCATED,
                     position,
-                    "batch length is " + length + ", but only " + (present - BatchLayout.LENGTH_OVERHEAD) + " bytes follow");
+                    "batch length is " + length + ", but only " + (present - BatchLayout.LENGTH_OVERHEAD)
+                            + " bytes follow");
         }
         return new RecordBatch(bytes, start, BatchLayout.LENGTH_OVERHEAD + length);
     }
@@ -297,7 +302,8 @@ public final class RecordBatch {
                 throw corrupt(
                         Reason.BAD_TIMESTAMP,
                         BatchLayout.BASE_TIMESTAMP,
-                        "base timestamp is " + baseTimestampMillis() + ", but the first record has " + cursor.timestampMillis());
+                        "base timestamp is " + baseTimestampMillis() + ", but the first record has "
+                                + cursor.timestampMillis());
             }
             max = Math.max(max, cursor.timestampMillis());
             largest = Math.max(largest, cursor.sizeInBytes());

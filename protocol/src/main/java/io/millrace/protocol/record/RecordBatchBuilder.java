@@ -82,7 +82,8 @@ public final class RecordBatchBuilder {
     public boolean tryAppend(long timestampMillis, @Nullable Bytes key, @Nullable Bytes value, List<Header> headers) {
         requireNotBuilt();
         if (timestampMillis < RecordBatch.NO_TIMESTAMP) {
-            throw new IllegalArgumentException("timestamp must be 0 or greater, or -1 for none, but is " + timestampMillis);
+            throw new IllegalArgumentException(
+                    "timestamp must be 0 or greater, or -1 for none, but is " + timestampMillis);
         }
         // Both values are at least -1, so the delta overflows only from -1 to Long.MAX_VALUE. Adding it to the base
         // reverses that overflow.
@@ -123,7 +124,8 @@ public final class RecordBatchBuilder {
     public RecordBatchBuilder producer(long producerId, short producerEpoch, int baseSequence) {
         requireNotBuilt();
         if (producerId < 0 || producerEpoch < 0 || baseSequence < 0) {
-            throw new IllegalArgumentException("producer id, epoch and sequence must not be negative, but are " + producerId + ", " + producerEpoch + " and " + baseSequence);
+            throw new IllegalArgumentException("producer id, epoch and sequence must not be negative, but are "
+                    + producerId + ", " + producerEpoch + " and " + baseSequence);
         }
         this.producerId = producerId;
         this.producerEpoch = producerEpoch;

@@ -40,7 +40,8 @@ public final class RecordBatches {
             total += batch.recordCount();
         }
         if (firstOffset < 0 || firstOffset > Long.MAX_VALUE - total) {
-            throw new IllegalArgumentException("cannot assign offsets to " + total + " records starting at " + firstOffset);
+            throw new IllegalArgumentException(
+                    "cannot assign offsets to " + total + " records starting at " + firstOffset);
         }
         long next = firstOffset;
         for (RecordBatch batch : iterate(range)) {

@@ -90,7 +90,9 @@ public final class RecordCursor {
         recordStart = at;
         int length = readVarint(sectionEnd);
         if (length < BatchLayout.RECORD_SIZE_MIN - 1 || length > sectionEnd - at) {
-            throw corrupt(Reason.BAD_LENGTH, "invalid record length " + length + " with " + (sectionEnd - at) + " bytes remaining");
+            throw corrupt(
+                    Reason.BAD_LENGTH,
+                    "invalid record length " + length + " with " + (sectionEnd - at) + " bytes remaining");
         }
         int end = at + length;
         if (array[at] != 0) {
@@ -180,13 +182,17 @@ public final class RecordCursor {
         // sum is correct. With log append time, the delta is left over from the producer's clock: it must be decodable
         // but is ignored.
         if (!logAppendTime && timestampMillis < RecordBatch.NO_TIMESTAMP) {
-            throw corrupt(Reason.BAD_TIMESTAMP, "timestamp delta " + delta + " is out of range for base timestamp " + baseTimestampMillis);
+            throw corrupt(
+                    Reason.BAD_TIMESTAMP,
+                    "timestamp delta " + delta + " is out of range for base timestamp " + baseTimestampMillis);
         }
     }
 
     private void skipHeaders(int end) {
         if (headerCount < 0 || headerCount > (end - at) / BatchLayout.HEADER_SIZE_MIN) {
-            throw corrupt(Reason.BAD_COUNT, "invalid header count " + headerCount + " with " + (end - at) + " bytes remaining");
+            throw corrupt(
+                    Reason.BAD_COUNT,
+                    "invalid header count " + headerCount + " with " + (end - at) + " bytes remaining");
         }
         for (int i = 0; i < headerCount; i++) {
             int nameSize = readLength(end, "header key");
@@ -204,7 +210,8 @@ public final class RecordCursor {
         if (length < -1 || length > end - at) {
             throw corrupt(
                     Reason.BAD_LENGTH,
-                    "invalid " + fieldName + " length " + length + " with " + (end - at) + " bytes remaining in the record");
+                    "invalid " + fieldName + " length " + length + " with " + (end - at)
+                            + " bytes remaining in the record");
         }
         return length;
     }

@@ -33,8 +33,8 @@ final class SnappyBlocks {
         int at = HEADER_SIZE;
         for (int from = 0; from < uncompressed.size(); from += BLOCK_SIZE) {
             int size = Math.min(BLOCK_SIZE, uncompressed.size() - from);
-            int length =
-                    Snappy.compress(uncompressed.unsafeArray(), uncompressed.unsafeOffset() + from, size, out, at + Integer.BYTES);
+            int length = Snappy.compress(
+                    uncompressed.unsafeArray(), uncompressed.unsafeOffset() + from, size, out, at + Integer.BYTES);
             putInt(out, at, length);
             at += Integer.BYTES + length;
         }

@@ -74,11 +74,12 @@ class FrameAssemblerTest {
     @Test
     void rejectsNegativeOrOversizedLength() {
         FrameAssembler assembler = new FrameAssembler(FrameHandler.withSizeLimit(() -> 10, frame -> {}));
-        assertThatThrownBy(
-                        () -> assembler.consume(ByteBuffer.allocate(4).putInt(-1).flip()))
+        assertThatThrownBy(() ->
+                        assembler.consume(ByteBuffer.allocate(4).putInt(-1).flip()))
                 .isInstanceOf(IllegalArgumentException.class);
         FrameAssembler another = new FrameAssembler(FrameHandler.withSizeLimit(() -> 10, frame -> {}));
-        assertThatThrownBy(() -> another.consume(ByteBuffer.allocate(4).putInt(11).flip()))
+        assertThatThrownBy(
+                        () -> another.consume(ByteBuffer.allocate(4).putInt(11).flip()))
                 .hasMessageContaining("the limit is 10");
     }
 }

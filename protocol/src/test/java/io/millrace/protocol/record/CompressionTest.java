@@ -93,8 +93,8 @@ class CompressionTest {
             byte[] truncated = Arrays.copyOf(whole, size);
             BatchLayout.putInt(truncated, BatchLayout.BATCH_LENGTH, size - BatchLayout.LENGTH_OVERHEAD);
 
-            assertThatThrownBy(() ->
-                            RecordBatch.at(Bytes.wrap(Samples.withValidCrc(truncated)), 0).validateRecords(MIB))
+            assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(truncated)), 0)
+                            .validateRecords(MIB))
                     .isInstanceOf(CorruptRecordBatchException.class)
                     .hasMessageNotContainingAny("null", "Exception");
         }

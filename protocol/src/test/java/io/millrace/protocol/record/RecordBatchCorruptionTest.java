@@ -40,7 +40,8 @@ class RecordBatchCorruptionTest {
             if (isLeaderField && !sign) {
                 RecordBatch.at(Bytes.wrap(corrupted), 0).validateRecords();
             } else {
-                assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(corrupted), 0).validate())
+                assertThatThrownBy(
+                                () -> RecordBatch.at(Bytes.wrap(corrupted), 0).validate())
                         .as("bit %d", bit)
                         .isInstanceOf(CorruptRecordBatchException.class);
             }
@@ -62,8 +63,8 @@ class RecordBatchCorruptionTest {
         for (int size = RecordBatch.HEADER_SIZE; size < batch.size(); size++) {
             byte[] truncated = batch.slice(0, size).toByteArray();
             BatchLayout.putInt(truncated, BatchLayout.BATCH_LENGTH, size - BatchLayout.LENGTH_OVERHEAD);
-            assertReason(
-                    Reason.BAD_CRC, () -> RecordBatch.at(Bytes.wrap(truncated), 0).validate());
+            assertReason(Reason.BAD_CRC, () -> RecordBatch.at(Bytes.wrap(truncated), 0)
+                    .validate());
             // With a recomputed checksum, record validation still fails.
             Samples.withValidCrc(truncated);
             assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(truncated), 0).validateRecords())
@@ -123,11 +124,13 @@ class RecordBatchCorruptionTest {
         assertHeaderRejected(Reason.BAD_MAGIC, b -> b[BatchLayout.MAGIC] = 1);
         assertHeaderRejected(Reason.BAD_MAGIC, b -> b[BatchLayout.MAGIC] = -2);
         assertHeaderRejected(Reason.BAD_LENGTH, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, 48));
-        assertHeaderRejected(Reason.BAD_LENGTH, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, Integer.MIN_VALUE));
+        assertHeaderRejected(
+                Reason.BAD_LENGTH, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, Integer.MIN_VALUE));
         assertHeaderRejected(Reason.TRUNCATED, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, Integer.MAX_VALUE));
         assertHeaderRejected(Reason.TRUNCATED, b -> BatchLayout.putInt(b, BatchLayout.BATCH_LENGTH, b.length - 11));
         assertHeaderRejected(Reason.BAD_ATTRIBUTES, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 0x40));
-        assertHeaderRejected(Reason.BAD_ATTRIBUTES, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 0x8000));
+        assertHeaderRejected(
+                Reason.BAD_ATTRIBUTES, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 0x8000));
         assertHeaderRejected(Reason.UNSUPPORTED_CODEC, b -> BatchLayout.putShort(b, BatchLayout.ATTRIBUTES, (short) 5));
         assertHeaderRejected(Reason.EMPTY, b -> BatchLayout.putInt(b, BatchLayout.RECORD_COUNT, 0));
         assertHeaderRejected(Reason.BAD_COUNT, b -> BatchLayout.putInt(b, BatchLayout.RECORD_COUNT, -1));
@@ -140,7 +143,8 @@ class RecordBatchCorruptionTest {
         assertHeaderRejected(Reason.BAD_OFFSET, b -> BatchLayout.putLong(b, BatchLayout.BASE_OFFSET, Long.MAX_VALUE));
         assertHeaderRejected(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.BASE_TIMESTAMP, -2));
         assertHeaderRejected(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, 99));
-        assertHeaderRejected(Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, Long.MIN_VALUE));
+        assertHeaderRejected(
+                Reason.BAD_TIMESTAMP, b -> BatchLayout.putLong(b, BatchLayout.MAX_TIMESTAMP, Long.MIN_VALUE));
         assertHeaderRejected(Reason.BAD_PRODUCER, b -> BatchLayout.putLong(b, BatchLayout.PRODUCER_ID, -2));
         assertHeaderRejected(Reason.BAD_PRODUCER, b -> BatchLayout.putLong(b, BatchLayout.PRODUCER_ID, 1));
         assertHeaderRejected(Reason.BAD_PRODUCER, b -> {
@@ -168,7 +172,8 @@ class RecordBatchCorruptionTest {
         assertRecordRejected(Reason.BAD_OFFSET, b -> b[OFFSET_DELTA_AT] = varint(-1));
         assertRecordRejected(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(-2));
         assertRecordRejected(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(5));
-        assertRecordRejected(Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(4)); // Leaves no space for the value length.
+        assertRecordRejected(
+                Reason.BAD_LENGTH, b -> b[KEY_LENGTH_AT] = varint(4)); // Leaves no space for the value length.
         assertRecordRejected(Reason.BAD_LENGTH, b -> b[VALUE_LENGTH_AT] = varint(-2));
         assertRecordRejected(Reason.BAD_LENGTH, b -> b[VALUE_LENGTH_AT] = varint(63));
         assertRecordRejected(Reason.BAD_COUNT, b -> b[HEADER_COUNT_AT] = varint(-1));
@@ -253,8 +258,8 @@ class RecordBatchCorruptionTest {
         for (byte corruption : new byte[] {varint(-1), varint(-2), varint(6), varint(63), (byte) 0x80}) {
             byte[] batch = oneHeader.toByteArray();
             batch[keyLengthAt] = corruption;
-            assertThatThrownBy(() ->
-                            RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0).validateRecords())
+            assertThatThrownBy(() -> RecordBatch.at(Bytes.wrap(Samples.withValidCrc(batch)), 0)
+                            .validateRecords())
                     .isInstanceOf(CorruptRecordBatchException.class);
         }
         for (byte corruption : new byte[] {varint(-1), varint(-2), varint(1), varint(3), varint(63), (byte) 0x80}) {

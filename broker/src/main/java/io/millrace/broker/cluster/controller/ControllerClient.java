@@ -1,11 +1,11 @@
 package io.millrace.broker.cluster.controller;
 
-import io.millrace.broker.api.ApiException;
-import io.millrace.broker.api.ApiError;
 import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.AskPattern;
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.ApiException;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.BrokerState;
@@ -160,7 +160,8 @@ public final class ControllerClient {
     }
 
     private CompletionStage<ControllerReply.MovePlan> plan(Duration timeout, Request request) {
-        return ask(NO_TOPIC, timeout, request).thenApply(reply -> expect(ControllerReply.MovePlan.class, NO_TOPIC, reply));
+        return ask(NO_TOPIC, timeout, request)
+                .thenApply(reply -> expect(ControllerReply.MovePlan.class, NO_TOPIC, reply));
     }
 
     /** Unregisters a broker. Completes once the change is committed, or fails with an {@link ApiException}. */
@@ -228,7 +229,8 @@ public final class ControllerClient {
      *
      * @param retryRequest the request for all attempts after the first
      */
-    private CompletionStage<ControllerReply> ask(String topic, Duration timeout, Request request, Request retryRequest) {
+    private CompletionStage<ControllerReply> ask(
+            String topic, Duration timeout, Request request, Request retryRequest) {
         Call call = new Call(topic, System.nanoTime() + timeout.toNanos(), retryRequest);
         Cancellable timeoutTask = system.scheduler()
                 .scheduleOnce(
@@ -306,8 +308,8 @@ public final class ControllerClient {
                 return;
             }
             Duration remaining = Duration.ofNanos(deadlineNanos - System.nanoTime());
-            long controllerTimeoutMillis =
-                    Math.max(remaining.toMillis() / 2, remaining.minus(TIMEOUT_MARGIN).toMillis());
+            long controllerTimeoutMillis = Math.max(
+                    remaining.toMillis() / 2, remaining.minus(TIMEOUT_MARGIN).toMillis());
             var unused = AskPattern.<ControllerCommand, ControllerReply>ask(
                             controller,
                             replyTo -> {
@@ -357,8 +359,9 @@ public final class ControllerClient {
 
         private void onReply(boolean first, @Nullable ControllerReply reply, @Nullable Throwable thrown) {
             if (reply != null && !first && mayResultFromEarlierAttempt(reply)) {
-                response.completeExceptionally(
-                        outcomeUnknown(topic, "the controller changed during the request, and the topic is now in the requested state"));
+                response.completeExceptionally(outcomeUnknown(
+                        topic,
+                        "the controller changed during the request, and the topic is now in the requested state"));
             } else if (reply instanceof ControllerReply.Unavailable && !first) {
                 latest.set(null); // the next controller may know the outcome of the original request
             } else if (reply instanceof ControllerReply.OutcomeUnknown

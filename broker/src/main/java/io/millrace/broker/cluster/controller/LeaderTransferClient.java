@@ -1,10 +1,10 @@
 package io.millrace.broker.cluster.controller;
 
-import io.millrace.broker.api.ApiException;
-import io.millrace.broker.api.ApiError;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.AskPattern;
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.ApiException;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.partition.replica.api.TransferFailure;

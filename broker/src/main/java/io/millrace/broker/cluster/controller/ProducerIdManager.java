@@ -1,10 +1,10 @@
 package io.millrace.broker.cluster.controller;
 
-import io.millrace.broker.api.ApiException;
-import io.millrace.broker.api.ApiError;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.AskPattern;
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.ApiException;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import java.time.Duration;
@@ -79,7 +79,8 @@ public final class ProducerIdManager {
         return result;
     }
 
-    private void completeRefill(CompletableFuture<Void> pendingRefill, @Nullable Block block, @Nullable Throwable thrown) {
+    private void completeRefill(
+            CompletableFuture<Void> pendingRefill, @Nullable Block block, @Nullable Throwable thrown) {
         synchronized (this) {
             refill = null;
             if (block != null) {
@@ -99,7 +100,8 @@ public final class ProducerIdManager {
         long controllerTimeoutMillis = TIMEOUT.minus(TIMEOUT_MARGIN).toMillis();
         return AskPattern.<ControllerCommand, ControllerReply>ask(
                         controller,
-                        replyTo -> new ControllerCommand.AllocateProducerIds(brokerId, controllerTimeoutMillis, replyTo),
+                        replyTo ->
+                                new ControllerCommand.AllocateProducerIds(brokerId, controllerTimeoutMillis, replyTo),
                         TIMEOUT,
                         system.scheduler())
                 .handle((reply, thrown) -> {

@@ -12,16 +12,16 @@ import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.api.ApiError;
 import io.millrace.broker.coordinator.group.state.CoordinatorRecord;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
-import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.GroupReply;
+import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.GroupTable;
 import io.millrace.broker.coordinator.group.state.TopicsSnapshot;
 import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -250,7 +250,8 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
                 .atInfo()
                 .addKeyValue("term", term)
                 .log("Loaded {} groups from {} in term {}", table.groups().size(), replica, term);
-        write(loaded.topicsChanged(TopicsSnapshot.of(metadataState.metadata()), now).records());
+        write(loaded.topicsChanged(TopicsSnapshot.of(metadataState.metadata()), now)
+                .records());
         whenReady.run();
     }
 
@@ -281,7 +282,8 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
             getContext().getLog().warn("Received a group request that this version cannot decode", e);
             respond(
                     request,
-                    new GroupReply.Rejected(new ApiError.InvalidRequest("request", "is not supported by the coordinator")));
+                    new GroupReply.Rejected(
+                            new ApiError.InvalidRequest("request", "is not supported by the coordinator")));
             return this;
         }
         GroupStateMachine.Decision decision =
@@ -360,7 +362,9 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
             Map<String, List<Bytes>> byGroup = new LinkedHashMap<>();
             records.forEach(record -> byGroup.computeIfAbsent(record.group(), group -> new ArrayList<>())
                     .add(GroupJson.encode(record)));
-            byGroup.values().forEach(groupRecords -> writeQueue.add(new PendingWrite(groupRecords, committed -> {}, errorFactory -> {})));
+            byGroup.values()
+                    .forEach(groupRecords ->
+                            writeQueue.add(new PendingWrite(groupRecords, committed -> {}, errorFactory -> {})));
             for (CoordinatorRecord record : records) {
                 if (record instanceof CoordinatorRecord.MemberRecord updated) {
                     MemberKey member = new MemberKey(updated.group(), updated.memberId());
@@ -379,8 +383,8 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
 
     /** Responds after all pending records are committed, so that no client sees uncommitted state. */
     private void afterCommit(PartitionCommand.Coordinate request, GroupReply reply) {
-        afterCommit(
-                committed -> respond(request, reply), errorFactory -> request.replyTo().tell(errorFactory.apply(request.requestId())));
+        afterCommit(committed -> respond(request, reply), errorFactory -> request.replyTo()
+                .tell(errorFactory.apply(request.requestId())));
     }
 
     private void afterCommit(LongConsumer then, Consumer<LongFunction<PartitionReply>> onFailure) {
@@ -395,8 +399,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
         if (!inFlightWrites.isEmpty()) {
             return;
         }
-        while (!writeQueue.isEmpty()
-                && writeQueue.getFirst().records().isEmpty()) {
+        while (!writeQueue.isEmpty() && writeQueue.getFirst().records().isEmpty()) {
             writeQueue.removeFirst().onCommit().accept(NO_OFFSET); // all earlier records are committed
         }
         if (writeQueue.isEmpty()) {
@@ -406,8 +409,7 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
         List<Bytes> records = new ArrayList<>();
         int bytes = 0;
         while (!writeQueue.isEmpty()
-                && (next.isEmpty()
-                        || bytes + sizeOf(writeQueue.getFirst().records()) <= WRITE_BYTES_MAX)) {
+                && (next.isEmpty() || bytes + sizeOf(writeQueue.getFirst().records()) <= WRITE_BYTES_MAX)) {
             PendingWrite one = writeQueue.removeFirst();
             next.add(one);
             records.addAll(one.records());
@@ -465,8 +467,8 @@ final class GroupCoordinator extends AbstractBehavior<ReplicaMessage> {
                 bytes += records.get(to).size();
             }
             List<Bytes> chunk = records.subList(from, to);
-            writeQueue.add(
-                    new PendingWrite(chunk, offset -> begin[0] = begin[0] == NO_OFFSET ? offset : begin[0], errorFactory -> {}));
+            writeQueue.add(new PendingWrite(
+                    chunk, offset -> begin[0] = begin[0] == NO_OFFSET ? offset : begin[0], errorFactory -> {}));
         }
         afterCommit(
                 committed -> {

@@ -4,15 +4,15 @@ import io.millrace.broker.api.ApiError;
 import io.millrace.broker.api.ApiException;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
-import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
-import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.GroupReply;
+import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.GroupTable;
+import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -88,7 +88,8 @@ public final class GroupCoordinatorClient {
         return topic(command, timeoutMillis)
                 .thenCompose(existing -> existing.isPresent()
                         ? send(existing.get(), coordinatorOf(group, existing.get()), command, maxWaitMillis, deadline)
-                        : CompletableFuture.completedFuture(decideWithoutGroups(command).reply()))
+                        : CompletableFuture.completedFuture(
+                                decideWithoutGroups(command).reply()))
                 .thenApply(reply -> unwrapReply(reply, responseType));
     }
 
@@ -149,8 +150,8 @@ public final class GroupCoordinatorClient {
         long now = gateway.nowMillis();
         // End the wait before the deadline, so that the client gets an unchanged assignment instead of a timeout.
         long wait = Math.min(maxWaitMillis, (deadlineMillis - now) * 9 / 10);
-        PartitionRequest request =
-                new PartitionRequest.Coordinate(GroupJson.encode(command), now + wait, isRepeatable(command), isChange(command));
+        PartitionRequest request = new PartitionRequest.Coordinate(
+                GroupJson.encode(command), now + wait, isRepeatable(command), isChange(command));
         return gateway.send(new PartitionTarget(topic.name(), topic.id(), partition), request, deadlineMillis)
                 .response()
                 .handle((reply, thrown) -> {
@@ -201,7 +202,8 @@ public final class GroupCoordinatorClient {
         }
         // The controller adds replicas when the cluster grows.
         int replicas = Math.min(REPLICATION_FACTOR, known.knownBrokers().size());
-        return controllerClient.create(
+        return controllerClient
+                .create(
                         TopicName.GROUPS,
                         PARTITIONS,
                         replicas,
@@ -276,7 +278,8 @@ public final class GroupCoordinatorClient {
                 .thenCompose(described -> withRanges(
                         described,
                         partition -> ranges.computeIfAbsent(
-                                partition.key(), key -> range(partition, Math.min(lookupTimeoutMillis, timeoutMillis)))));
+                                partition.key(),
+                                key -> range(partition, Math.min(lookupTimeoutMillis, timeoutMillis)))));
     }
 
     private CompletionStage<Optional<OffsetRange>> range(PartitionTarget partition, long lookupTimeoutMillis) {
@@ -391,7 +394,8 @@ public final class GroupCoordinatorClient {
         group.ifPresent(known -> known.offsets().forEach(offset -> {
             PartitionKey key = offset.partition();
             before.put(key, offset.committed().offset());
-            committedPartitions.add(new PartitionTarget(known.names().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
+            committedPartitions.add(
+                    new PartitionTarget(known.names().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
         }));
         CompletionStage<List<Reset>> plan = CompletableFuture.completedFuture(new ArrayList<>());
         for (PartitionTarget target : chosen.apply(committedPartitions)) {
@@ -413,7 +417,9 @@ public final class GroupCoordinatorClient {
                 0,
                 plan.stream()
                         .map(reset -> new GroupCommand.PartitionOffset(
-                                reset.partition().key(), reset.partition().topic(), new OffsetAndMetadata(reset.after(), "")))
+                                reset.partition().key(),
+                                reset.partition().topic(),
+                                new OffsetAndMetadata(reset.after(), "")))
                         .toList(),
                 true);
     }

@@ -188,7 +188,9 @@ final class GroupJson {
             return JSON.readValue(array, offset, size, family);
         } catch (IOException e) {
             throw new IllegalArgumentException(
-                    "cannot decode group message: " + new String(array, offset, Math.min(size, 200), StandardCharsets.UTF_8), e);
+                    "cannot decode group message: "
+                            + new String(array, offset, Math.min(size, 200), StandardCharsets.UTF_8),
+                    e);
         }
     }
 }

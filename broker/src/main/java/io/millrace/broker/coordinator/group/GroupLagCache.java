@@ -66,7 +66,8 @@ public final class GroupLagCache {
      *
      * @param isLedHere tests whether this broker leads a partition
      */
-    public static GroupLagCache of(GroupCoordinatorClient groups, Predicate<PartitionKey> isLedHere, LongSupplier clockMillis) {
+    public static GroupLagCache of(
+            GroupCoordinatorClient groups, Predicate<PartitionKey> isLedHere, LongSupplier clockMillis) {
         return new GroupLagCache(() -> new BrokerSource(groups, isLedHere, new ConcurrentHashMap<>()), clockMillis);
     }
 
@@ -139,7 +140,8 @@ public final class GroupLagCache {
         return all;
     }
 
-    private static void add(String group, List<GroupCoordinatorClient.ConsumedPartition> partitions, Map<GroupTopic, Long> found) {
+    private static void add(
+            String group, List<GroupCoordinatorClient.ConsumedPartition> partitions, Map<GroupTopic, Long> found) {
         for (GroupCoordinatorClient.ConsumedPartition partition : partitions) {
             partition.lag().ifPresent(lag -> found.merge(new GroupTopic(group, partition.topic()), lag, Long::sum));
         }

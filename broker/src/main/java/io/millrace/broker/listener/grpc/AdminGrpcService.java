@@ -2,8 +2,8 @@ package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
 import io.millrace.broker.api.ApiError;
-import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.ConfiguredValue;
 import io.millrace.broker.config.LiveSettings;
@@ -13,15 +13,14 @@ import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.AdminServicePowerApi;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.AlterBrokerConfigResponse;
 import io.millrace.protocol.v1.AlterTopicRequest;
 import io.millrace.protocol.v1.AlterTopicResponse;
-import io.millrace.protocol.v1.LeaderLoad;
 import io.millrace.protocol.v1.ChangeVoterRequest;
 import io.millrace.protocol.v1.ChangeVoterResponse;
 import io.millrace.protocol.v1.CreateTopicRequest;
@@ -33,6 +32,7 @@ import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.protocol.v1.DescribeTopicRequest;
 import io.millrace.protocol.v1.DescribeTopicResponse;
 import io.millrace.protocol.v1.DrainBrokerRequest;
+import io.millrace.protocol.v1.LeaderLoad;
 import io.millrace.protocol.v1.LeaderMove;
 import io.millrace.protocol.v1.ListBrokersRequest;
 import io.millrace.protocol.v1.ListBrokersResponse;
@@ -42,12 +42,12 @@ import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTopicsResponse;
 import io.millrace.protocol.v1.ListVotersRequest;
 import io.millrace.protocol.v1.ListVotersResponse;
-import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.PartitionReplicas;
 import io.millrace.protocol.v1.PartitionState;
 import io.millrace.protocol.v1.QuorumMember;
 import io.millrace.protocol.v1.ReassignPartitionsRequest;
+import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.RebalanceLeadersRequest;
 import io.millrace.protocol.v1.RebalanceLeadersResponse;
 import io.millrace.protocol.v1.RebalanceReplicasRequest;
@@ -172,7 +172,8 @@ final class AdminGrpcService implements AdminServicePowerApi {
         if (TopicName.isInternal(request.getName())) {
             throw new ApiError.InvalidRequest("name", "internal topics cannot be deleted").asException();
         }
-        return controllerClient.delete(request.getName(), timeout(metadata))
+        return controllerClient
+                .delete(request.getName(), timeout(metadata))
                 .thenApply(done -> DeleteTopicResponse.getDefaultInstance());
     }
 
@@ -214,7 +215,8 @@ final class AdminGrpcService implements AdminServicePowerApi {
             if (request.getPartitionsCount() > 0) {
                 throw new ApiError.InvalidRequest("partitions", "cannot be combined with topic").asException();
             }
-            return controllerClient.setReplicationFactor(
+            return controllerClient
+                    .setReplicationFactor(
                             request.getTopic().getTopic(),
                             request.getTopic().getReplicationFactor(),
                             request.getReplace(),
@@ -224,13 +226,15 @@ final class AdminGrpcService implements AdminServicePowerApi {
         }
         if (request.getPartitionsCount() > REASSIGNMENTS_MAX) {
             throw new ApiError.InvalidRequest(
-                            "partitions", "must have at most " + REASSIGNMENTS_MAX + " entries; send the rest in a later request")
+                            "partitions",
+                            "must have at most " + REASSIGNMENTS_MAX + " entries; send the rest in a later request")
                     .asException();
         }
         List<ControllerCommand.Destination> destinations = request.getPartitionsList().stream()
                 .map(to -> new ControllerCommand.Destination(to.getTopic(), to.getPartition(), to.getBrokersList()))
                 .toList();
-        return controllerClient.reassign(destinations, request.getReplace(), request.getDryRun(), timeout(metadata))
+        return controllerClient
+                .reassign(destinations, request.getReplace(), request.getDryRun(), timeout(metadata))
                 .thenApply(ReassignmentConversions::plan);
     }
 
@@ -256,27 +260,31 @@ final class AdminGrpcService implements AdminServicePowerApi {
 
     @Override
     public CompletionStage<ReassignmentPlan> drainBroker(DrainBrokerRequest request, Metadata metadata) {
-        return controllerClient.setState(request.getBrokerId(), BrokerState.DRAINING, request.getDryRun(), timeout(metadata))
+        return controllerClient
+                .setState(request.getBrokerId(), BrokerState.DRAINING, request.getDryRun(), timeout(metadata))
                 .thenApply(ReassignmentConversions::plan);
     }
 
     @Override
     public CompletionStage<UndrainBrokerResponse> undrainBroker(UndrainBrokerRequest request, Metadata metadata) {
-        return controllerClient.setState(request.getBrokerId(), BrokerState.ACTIVE, false, timeout(metadata))
+        return controllerClient
+                .setState(request.getBrokerId(), BrokerState.ACTIVE, false, timeout(metadata))
                 .thenApply(done -> UndrainBrokerResponse.getDefaultInstance());
     }
 
     @Override
     public CompletionStage<UnregisterBrokerResponse> unregisterBroker(
             UnregisterBrokerRequest request, Metadata metadata) {
-        return controllerClient.unregister(request.getBrokerId(), timeout(metadata))
+        return controllerClient
+                .unregister(request.getBrokerId(), timeout(metadata))
                 .thenApply(done -> UnregisterBrokerResponse.getDefaultInstance());
     }
 
     @Override
     public CompletionStage<AlterBrokerConfigResponse> alterBrokerConfig(
             AlterBrokerConfigRequest request, Metadata metadata) {
-        return controllerClient.alterBrokerSettings(
+        return controllerClient
+                .alterBrokerSettings(
                         ConfigConversions.broker(request),
                         ConfigConversions.settings(request),
                         ConfigConversions.reset(request),
@@ -310,7 +318,8 @@ final class AdminGrpcService implements AdminServicePowerApi {
                 .setRole(QuorumMember.Role.valueOf(role.name()))
                 .setAlive(alive.test(broker)));
         return CompletableFuture.completedFuture(
-                response.setQuorumSize(settings.get().reassignments().quorumSize()).build());
+                response.setQuorumSize(settings.get().reassignments().quorumSize())
+                        .build());
     }
 
     @Override
@@ -324,10 +333,12 @@ final class AdminGrpcService implements AdminServicePowerApi {
     }
 
     private CompletionStage<ChangeVoterResponse> setVoter(int broker, boolean voter, Metadata metadata) {
-        return controllerClient.setVoter(broker, voter, timeout(metadata)).thenApply(changed -> ChangeVoterResponse.newBuilder()
-                .setChanged(changed)
-                .addAllTargetVoters(topics.metadata().quorum().target())
-                .build());
+        return controllerClient
+                .setVoter(broker, voter, timeout(metadata))
+                .thenApply(changed -> ChangeVoterResponse.newBuilder()
+                        .setChanged(changed)
+                        .addAllTargetVoters(topics.metadata().quorum().target())
+                        .build());
     }
 
     private static PartitionState state(int partition, Optional<PartitionStatus> leader) {

@@ -1,11 +1,11 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.broker.config.DiskReserve;
-import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.health.HealthReport;
+import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.LeaderView;
+import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.protocol.TopicName;
@@ -53,7 +53,8 @@ final class ClusterGrpcService implements ClusterServicePowerApi {
         known.controllerId().ifPresent(response::setControllerId);
         known.brokers()
                 .values()
-                .forEach(broker -> response.addBrokers(MetadataConversions.broker(broker, alive.test(broker.brokerId()))));
+                .forEach(broker ->
+                        response.addBrokers(MetadataConversions.broker(broker, alive.test(broker.brokerId()))));
         List<TopicMetadata> requested = request.getTopicsCount() == 0
                 ? known.topics().values().stream()
                         .filter(topic -> !TopicName.isInternal(topic.name()))

@@ -34,7 +34,8 @@ final class ClusterIdFilter {
      *
      * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
      */
-    ClusterIdFilter(Supplier<Optional<String>> clusterId, ExceptionMapper exceptionMapper, ClassicActorSystemProvider system) {
+    ClusterIdFilter(
+            Supplier<Optional<String>> clusterId, ExceptionMapper exceptionMapper, ClassicActorSystemProvider system) {
         this.clusterId = clusterId;
         this.exceptionMapper = exceptionMapper;
         this.system = system;
@@ -74,6 +75,9 @@ final class ClusterIdFilter {
     private CompletionStage<HttpResponse> reject(HttpRequest request, ApiError error) {
         request.discardEntityBytes(system);
         return CompletableFuture.completedFuture(GrpcExceptionHandler.standard(
-                error.asException(), exceptionMapper.handler(), GrpcProtocolNative.newWriter(Identity$.MODULE$), system));
+                error.asException(),
+                exceptionMapper.handler(),
+                GrpcProtocolNative.newWriter(Identity$.MODULE$),
+                system));
     }
 }

@@ -5,8 +5,8 @@ import io.millrace.broker.config.LiveSettings;
 import io.millrace.controller.metadata.DynamicSettings;
 import io.millrace.protocol.v1.AlterBrokerConfigRequest;
 import io.millrace.protocol.v1.BrokerSetting;
-import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import io.millrace.protocol.v1.ConfigOverrides;
+import io.millrace.protocol.v1.DescribeBrokerConfigResponse;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -32,7 +32,8 @@ final class ConfigConversions {
         return request.getResetSettingsList().stream().map(LiveSettings::keyOf).toList();
     }
 
-    static DescribeBrokerConfigResponse describe(int broker, List<ConfiguredValue> settings, DynamicSettings overrides) {
+    static DescribeBrokerConfigResponse describe(
+            int broker, List<ConfiguredValue> settings, DynamicSettings overrides) {
         DescribeBrokerConfigResponse.Builder response =
                 DescribeBrokerConfigResponse.newBuilder().setBrokerId(broker);
         settings.forEach(setting -> response.addSettings(BrokerSetting.newBuilder()

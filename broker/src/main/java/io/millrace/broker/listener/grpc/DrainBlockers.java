@@ -1,7 +1,7 @@
 package io.millrace.broker.listener.grpc;
 
-import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.ActiveReassignment;
+import io.millrace.broker.routing.LeaderView;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ClusterReassignmentPlanner;

@@ -36,7 +36,8 @@ public final class ExceptionMapper {
 
     ApiError toApiError(Throwable thrown) {
         if (ApiException.unwrap(thrown) instanceof CancellationException) {
-            return new ApiError.RequestTimedOut(); // The caller is gone, so this error is neither delivered nor counted.
+            return new ApiError
+                    .RequestTimedOut(); // The caller is gone, so this error is neither delivered nor counted.
         }
         ApiError error = classify(thrown);
         errorListener.accept(GrpcErrors.describe(error).reason().name());

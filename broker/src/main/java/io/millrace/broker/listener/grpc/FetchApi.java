@@ -10,8 +10,8 @@ import io.millrace.broker.api.ApiException;
 import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.v1.FetchPartition;
@@ -128,7 +128,9 @@ final class FetchApi {
             return fetch(request, limits, timeoutMillis, context, reservation)
                     .handle((response, thrown) -> thrown == null
                             ? new OutboundResponse<>(
-                                    result.setResponse(response.message()).build(), response.files(), reservation::release)
+                                    result.setResponse(response.message()).build(),
+                                    response.files(),
+                                    reservation::release)
                             : failed(result, thrown, reservation));
         } catch (RuntimeException e) {
             return CompletableFuture.completedFuture(failed(result, e, reservation));
@@ -139,7 +141,9 @@ final class FetchApi {
             FetchStreamResponse.Builder result, Throwable thrown, ResponseMemoryPool.Reservation reservation) {
         reservation.release();
         return new OutboundResponse<>(
-                result.setError(GrpcErrors.toErrorMessage(exceptionMapper.toApiError(thrown))).build(), () -> {});
+                result.setError(GrpcErrors.toErrorMessage(exceptionMapper.toApiError(thrown)))
+                        .build(),
+                () -> {});
     }
 
     /** Runs the action when a client's stream ends or the client disconnects. */
@@ -149,7 +153,11 @@ final class FetchApi {
     }
 
     private CompletionStage<OutboundResponse<FetchResponse>> fetch(
-            FetchRequest request, ReadLimits limits, long timeoutMillis, ReadContext context, ResponseMemoryPool.Reservation reservation) {
+            FetchRequest request,
+            ReadLimits limits,
+            long timeoutMillis,
+            ReadContext context,
+            ResponseMemoryPool.Reservation reservation) {
         FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
         ReadMode mode = mode(request.getReadFrom(), request.getLinearizable());
         long now = gateway.nowMillis();
@@ -161,8 +169,7 @@ final class FetchApi {
                     .thenApply(response -> new OutboundResponse<>(response, reservation::release));
         }
         PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
-        int slicedBytesMax =
-                context.zeroCopy() && format == FetchRequest.Format.RECORD_BATCHES ? limits.maxBytes() : 0;
+        int slicedBytesMax = context.zeroCopy() && format == FetchRequest.Format.RECORD_BATCHES ? limits.maxBytes() : 0;
         CompletionStage<PartitionReply.Fetched> fetched = context.fetch(
                 target,
                 new PartitionRequest.Fetch(
@@ -197,18 +204,21 @@ final class FetchApi {
         Map<PartitionKey, Integer> granted = new ConcurrentHashMap<>();
         MultiPartitionFetch multiFetch = new MultiPartitionFetch(
                 request.getPartitionsList().stream()
-                        .map(requested ->
-                                fetchSpec(requested, limits.ofPartition(requested.getMaxBytes(), request.getPartitionsCount())))
+                        .map(requested -> fetchSpec(
+                                requested, limits.ofPartition(requested.getMaxBytes(), request.getPartitionsCount())))
                         .toList(),
                 limits.minBytes(),
                 limits.waitMillis() > 0,
                 (target, offset, maxBytes, minBytes, waits) -> {
-                    PartitionRequest.Fetch fetch = new PartitionRequest.Fetch(offset, maxBytes, minBytes, waits ? waitUntil : 0, mode);
+                    PartitionRequest.Fetch fetch =
+                            new PartitionRequest.Fetch(offset, maxBytes, minBytes, waits ? waitUntil : 0, mode);
                     try {
                         // A delayed fetch reuses the memory that was reserved for the first attempt.
                         PartitionCall call = waits
                                 ? context.send(
-                                        target, fetch.withMaxBytes(granted.getOrDefault(target.key(), maxBytes)), deadline)
+                                        target,
+                                        fetch.withMaxBytes(granted.getOrDefault(target.key(), maxBytes)),
+                                        deadline)
                                 : context.send(target, fetch, deadline, reservation);
                         granted.put(target.key(), ((PartitionRequest.Fetch) call.request()).maxBytes());
                         return new MultiPartitionFetch.PendingFetch(call.response(), call::cancel);
@@ -220,7 +230,8 @@ final class FetchApi {
         CompletionStage<List<MultiPartitionFetch.Outcome>> outcomes = multiFetch.start();
         CompletableFuture.delayedExecutor(SLOW_PARTITION_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS, executor)
                 .execute(multiFetch::skipSlowPartitions);
-        return outcomes.thenApplyAsync(all -> response(all, request.getFormat(), limits.maxBytes(), reservation), executor);
+        return outcomes.thenApplyAsync(
+                all -> response(all, request.getFormat(), limits.maxBytes(), reservation), executor);
     }
 
     private MultiPartitionFetch.FetchSpec fetchSpec(FetchPartition requested, int maxBytes) {
@@ -236,7 +247,10 @@ final class FetchApi {
 
     /** Builds the response in request order. Partitions that no longer fit get only their offsets. */
     private static FetchResponse response(
-            List<MultiPartitionFetch.Outcome> outcomes, FetchRequest.Format format, int maxBytes, ResponseMemoryPool.Reservation reservation) {
+            List<MultiPartitionFetch.Outcome> outcomes,
+            FetchRequest.Format format,
+            int maxBytes,
+            ResponseMemoryPool.Reservation reservation) {
         FetchResponse.Builder response = FetchResponse.newBuilder();
         long heapBytes = 0;
         long remaining = maxBytes;

@@ -268,7 +268,8 @@ final class FrameSizeLimiter {
                 }
             } catch (IOException e) {
                 String reason = e instanceof EOFException ? "the data is truncated" : e.getMessage();
-                throw new ApiError.InvalidRequest("grpc-encoding", "the message is not valid gzip: " + reason).asException();
+                throw new ApiError.InvalidRequest("grpc-encoding", "the message is not valid gzip: " + reason)
+                        .asException();
             }
             return plain.toByteArray();
         }

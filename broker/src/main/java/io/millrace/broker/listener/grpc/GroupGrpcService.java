@@ -4,10 +4,10 @@ import akka.grpc.javadsl.Metadata;
 import io.millrace.broker.api.ApiError;
 import io.millrace.broker.api.ApiException;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
-import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
+import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.ClusterMetadata;
@@ -72,7 +72,11 @@ final class GroupGrpcService implements GroupServicePowerApi {
     private final HighWatermarkCache highWatermarks;
     private final RequestTimeouts timeouts;
 
-    GroupGrpcService(TopicLookup topics, GroupCoordinatorClient groups, HighWatermarkCache highWatermarks, RequestTimeouts timeouts) {
+    GroupGrpcService(
+            TopicLookup topics,
+            GroupCoordinatorClient groups,
+            HighWatermarkCache highWatermarks,
+            RequestTimeouts timeouts) {
         this.topics = topics;
         this.groups = groups;
         this.highWatermarks = highWatermarks;
@@ -114,7 +118,10 @@ final class GroupGrpcService implements GroupServicePowerApi {
     }
 
     private static MemberSettings membership(io.millrace.protocol.v1.MemberSubscription requested) {
-        check(requested.getTopicsCount() <= TOPICS_MAX, "topics", "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
+        check(
+                requested.getTopicsCount() <= TOPICS_MAX,
+                "topics",
+                "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
         for (String topic : requested.getTopicsList()) {
             TopicName.validationErrorForCreate(topic).ifPresent(problem -> {
                 throw new ApiError.InvalidTopicName(topic, problem).asException();
@@ -132,7 +139,11 @@ final class GroupGrpcService implements GroupServicePowerApi {
                 requested.getInstanceId(),
                 requested.getRack(),
                 requested.getAssignor(),
-                millis("session_timeout_millis", requested.getSessionTimeoutMillis(), SESSION_TIMEOUT_MILLIS_DEFAULT, 1_800_000),
+                millis(
+                        "session_timeout_millis",
+                        requested.getSessionTimeoutMillis(),
+                        SESSION_TIMEOUT_MILLIS_DEFAULT,
+                        1_800_000),
                 millis(
                         "rebalance_timeout_millis",
                         requested.getRebalanceTimeoutMillis(),
@@ -152,7 +163,8 @@ final class GroupGrpcService implements GroupServicePowerApi {
         checkName("member_id", request.getMemberId());
         return groups.ask(
                         request.getGroup(),
-                        new GroupCommand.Leave(request.getGroup(), request.getMemberId(), request.getRetainAssignment()),
+                        new GroupCommand.Leave(
+                                request.getGroup(), request.getMemberId(), request.getRetainAssignment()),
                         GroupReply.Done.class,
                         timeout(metadata))
                 .thenApply(done -> LeaveGroupResponse.getDefaultInstance());
@@ -183,7 +195,8 @@ final class GroupGrpcService implements GroupServicePowerApi {
         }
     }
 
-    private CompletionStage<ValidatedOffset> validate(PartitionCommit commit, Set<PartitionKey> seen, long lookupTimeoutMillis) {
+    private CompletionStage<ValidatedOffset> validate(
+            PartitionCommit commit, Set<PartitionKey> seen, long lookupTimeoutMillis) {
         check(commit.getOffset() >= 0, "offset", "must not be negative");
         check(
                 commit.getMetadata().getBytes(StandardCharsets.UTF_8).length <= METADATA_BYTES_MAX,
@@ -197,7 +210,8 @@ final class GroupGrpcService implements GroupServicePowerApi {
             return CompletableFuture.completedFuture(ValidatedOffset.rejected(e.error()));
         }
         check(seen.add(target.key()), "offsets", target + " is listed twice");
-        return highWatermarks.validateCommit(commit.getOffset(), target, lookupTimeoutMillis)
+        return highWatermarks
+                .validateCommit(commit.getOffset(), target, lookupTimeoutMillis)
                 .thenApply(problem -> problem.isPresent()
                         ? ValidatedOffset.rejected(problem.get())
                         : new ValidatedOffset(
@@ -229,7 +243,8 @@ final class GroupGrpcService implements GroupServicePowerApi {
                         GroupReply.CommitOutcome outcome =
                                 validated.get(i).error().isPresent()
                                         ? new GroupReply.CommitOutcome(
-                                                Optional.empty(), validated.get(i).error())
+                                                Optional.empty(),
+                                                validated.get(i).error())
                                         : committed.outcomes().get(next++);
                         response.addResults(result(request.getOffsets(i), outcome));
                     }
@@ -275,7 +290,8 @@ final class GroupGrpcService implements GroupServicePowerApi {
         List<PartitionTarget> chosen = targets(request.getPartitionsList());
         return groups.reset(
                         request.getGroup(),
-                        committedPartitions -> request.getPartitionsCount() == 0 ? allPartitionsOfTopics(committedPartitions) : chosen,
+                        committedPartitions ->
+                                request.getPartitionsCount() == 0 ? allPartitionsOfTopics(committedPartitions) : chosen,
                         to,
                         request.getDryRun(),
                         timeout(metadata))

@@ -46,7 +46,8 @@ final class GrpcErrors {
      *
      * @param retryDelay the suggested delay, or zero if the request should not be retried unchanged
      */
-    record ErrorDescription(Status.Code code, ErrorReason reason, String message, Map<String, String> data, Duration retryDelay) {
+    record ErrorDescription(
+            Status.Code code, ErrorReason reason, String message, Map<String, String> data, Duration retryDelay) {
         ErrorDescription with(String key, Object value) {
             Map<String, String> more = new LinkedHashMap<>(data);
             more.put(key, value.toString());
@@ -64,7 +65,8 @@ final class GrpcErrors {
         } else if (apiError instanceof ApiError.InvalidRecord f) {
             return describe(f.cause()).with("record_index", f.index());
         } else if (apiError instanceof ApiError.UnknownTopic f) {
-            return description(Status.Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, "there is no topic '" + f.topic() + "'")
+            return description(
+                            Status.Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, "there is no topic '" + f.topic() + "'")
                     .with("topic", f.topic());
         } else if (apiError instanceof ApiError.UnknownPartition f) {
             return description(
@@ -82,7 +84,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.LEADER_NOT_TRANSFERRED,
-                            "leadership of " + f.topic() + "-" + f.partition() + " was not transferred to broker " + f.broker() + ": " + f.cause().text())
+                            "leadership of " + f.topic() + "-" + f.partition() + " was not transferred to broker "
+                                    + f.broker() + ": " + f.cause().text())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("broker", f.broker())
@@ -91,7 +94,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.OUT_OF_RANGE,
                             ErrorReason.OFFSET_OUT_OF_RANGE,
-                            "offset " + f.offset() + " is out of range for " + f.topic() + "-" + f.partition() + "; the valid range is " + f.earliest() + " to " + f.latest())
+                            "offset " + f.offset() + " is out of range for " + f.topic() + "-" + f.partition()
+                                    + "; the valid range is " + f.earliest() + " to " + f.latest())
                     .with("offset", f.offset())
                     .with("earliest_offset", f.earliest())
                     .with("latest_offset", f.latest());
@@ -113,11 +117,13 @@ final class GrpcErrors {
             return description(
                             Status.Code.INVALID_ARGUMENT,
                             ErrorReason.COMPRESSION_NOT_ALLOWED,
-                            "compression type " + compression + " is not allowed; the topic's compression.types is " + f.allowed())
+                            "compression type " + compression + " is not allowed; the topic's compression.types is "
+                                    + f.allowed())
                     .with("compression", compression)
                     .with("allowed", f.allowed().toString());
         } else if (apiError instanceof ApiError.InvalidRequest f) {
-            return description(Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, f.field() + ": " + f.problem())
+            return description(
+                            Status.Code.INVALID_ARGUMENT, ErrorReason.INVALID_REQUEST, f.field() + ": " + f.problem())
                     .with("field", f.field());
         }
         return describeTopicError(apiError);
@@ -145,7 +151,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.INVALID_REPLICATION_FACTOR,
-                            "replication factor " + f.replicationFactor() + " exceeds the number of brokers, " + f.brokers())
+                            "replication factor " + f.replicationFactor() + " exceeds the number of brokers, "
+                                    + f.brokers())
                     .with("replication_factor", f.replicationFactor())
                     .with("brokers", f.brokers());
         } else if (apiError instanceof ApiError.TopicAlreadyExists f) {
@@ -163,7 +170,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.UNKNOWN_PRODUCER,
-                            "producer " + f.producerId() + " is unknown to " + f.topic() + "-" + f.partition() + "; its first batch must have sequence 0")
+                            "producer " + f.producerId() + " is unknown to " + f.topic() + "-" + f.partition()
+                                    + "; its first batch must have sequence 0")
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId());
@@ -171,7 +179,9 @@ final class GrpcErrors {
             return description(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.PRODUCER_FENCED,
-                            "producer " + f.producerId() + " is fenced in " + f.topic() + "-" + f.partition() + ": the batch has epoch " + f.epoch() + ", but the current epoch is " + f.currentEpoch())
+                            "producer " + f.producerId() + " is fenced in " + f.topic() + "-" + f.partition()
+                                    + ": the batch has epoch " + f.epoch() + ", but the current epoch is "
+                                    + f.currentEpoch())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId())
@@ -205,7 +215,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.ALREADY_EXISTS,
                             ErrorReason.DUPLICATE_TOO_OLD,
-                            "producer " + f.producerId() + " has already written sequence " + f.sequence() + " to " + f.topic() + "-" + f.partition() + ", and its offset is no longer known")
+                            "producer " + f.producerId() + " has already written sequence " + f.sequence() + " to "
+                                    + f.topic() + "-" + f.partition() + ", and its offset is no longer known")
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId())
@@ -216,13 +227,15 @@ final class GrpcErrors {
 
     private static ErrorDescription describeGroupError(ApiError apiError) {
         if (apiError instanceof ApiError.UnknownGroup f) {
-            return description(Status.Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, "there is no group '" + f.group() + "'")
+            return description(
+                            Status.Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, "there is no group '" + f.group() + "'")
                     .with("group", f.group());
         } else if (apiError instanceof ApiError.UnknownMember f) {
             return description(
                             Status.Code.NOT_FOUND,
                             ErrorReason.UNKNOWN_MEMBER,
-                            "group '" + f.group() + "' has no member '" + f.memberId() + "'; its session may have expired")
+                            "group '" + f.group() + "' has no member '" + f.memberId()
+                                    + "'; its session may have expired")
                     .with("group", f.group())
                     .with("member_id", f.memberId());
         } else if (apiError instanceof ApiError.FencedMemberEpoch f) {
@@ -239,7 +252,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.ALREADY_EXISTS,
                             ErrorReason.INSTANCE_ID_IN_USE,
-                            "instance id '" + f.instanceId() + "' of group '" + f.group() + "' is in use by member '" + f.memberId() + "'; wait until that member leaves or its session expires")
+                            "instance id '" + f.instanceId() + "' of group '" + f.group() + "' is in use by member '"
+                                    + f.memberId() + "'; wait until that member leaves or its session expires")
                     .with("group", f.group())
                     .with("instance_id", f.instanceId())
                     .with("member_id", f.memberId());
@@ -247,14 +261,16 @@ final class GrpcErrors {
             return description(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.GROUP_NOT_EMPTY,
-                            "group '" + f.group() + "' has members (" + f.members() + "); this operation requires an empty group")
+                            "group '" + f.group() + "' has members (" + f.members()
+                                    + "); this operation requires an empty group")
                     .with("group", f.group())
                     .with("members", f.members());
         } else if (apiError instanceof ApiError.PartitionNotOwned f) {
             return description(
                             Status.Code.FAILED_PRECONDITION,
                             ErrorReason.PARTITION_NOT_OWNED,
-                            "member '" + f.memberId() + "' of group '" + f.group() + "' does not own " + f.topic() + "-" + f.partition() + " in the given epoch")
+                            "member '" + f.memberId() + "' of group '" + f.group() + "' does not own " + f.topic() + "-"
+                                    + f.partition() + " in the given epoch")
                     .with("group", f.group())
                     .with("member_id", f.memberId())
                     .with("topic", f.topic())
@@ -263,7 +279,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.OUT_OF_RANGE,
                             ErrorReason.OFFSET_BEYOND_LOG_END,
-                            "cannot commit offset " + f.offset() + " for " + f.topic() + "-" + f.partition() + ": the log ends at offset " + f.latest())
+                            "cannot commit offset " + f.offset() + " for " + f.topic() + "-" + f.partition()
+                                    + ": the log ends at offset " + f.latest())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("offset", f.offset())
@@ -283,7 +300,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.RESOURCE_EXHAUSTED,
                             ErrorReason.TOO_MANY_GROUPS,
-                            "cannot create group '" + f.group() + "': its coordinator has reached the limit of " + f.limit() + " groups")
+                            "cannot create group '" + f.group() + "': its coordinator has reached the limit of "
+                                    + f.limit() + " groups")
                     .with("group", f.group())
                     .with("limit", f.limit());
         }
@@ -302,7 +320,8 @@ final class GrpcErrors {
                 description = description.with("leader", f.leader().getAsInt());
             }
             if (f.leaderAddress().isPresent()) {
-                description = description.with("leader_address", f.leaderAddress().get());
+                description =
+                        description.with("leader_address", f.leaderAddress().get());
             }
             return description.retryAfter(ELECTION_RETRY_DELAY);
         } else if (apiError instanceof ApiError.OutcomeUnknown f) {
@@ -331,7 +350,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.RESOURCE_EXHAUSTED,
                             ErrorReason.DISK_FULL,
-                            "the disk of the leader of " + f.topic() + "-" + f.partition() + " is full; writes are rejected until space is freed")
+                            "the disk of the leader of " + f.topic() + "-" + f.partition()
+                                    + " is full; writes are rejected until space is freed")
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .retryAfter(DISK_FULL_RETRY_DELAY);
@@ -339,7 +359,8 @@ final class GrpcErrors {
             return description(
                             Status.Code.UNAVAILABLE,
                             ErrorReason.NOT_ENOUGH_REPLICAS,
-                            f.topic() + "-" + f.partition() + " has " + f.inSync() + " in-sync replicas, but writes require " + f.required())
+                            f.topic() + "-" + f.partition() + " has " + f.inSync()
+                                    + " in-sync replicas, but writes require " + f.required())
                     .with("topic", f.topic())
                     .with("partition", f.partition())
                     .with("in_sync", f.inSync())
@@ -372,7 +393,8 @@ final class GrpcErrors {
     /** Returns whether the error may be temporary. */
     static boolean isTransient(ApiError apiError) {
         ErrorDescription description = describe(apiError);
-        return description.code() == Status.Code.UNAVAILABLE || !description.retryDelay().equals(NO_RETRY);
+        return description.code() == Status.Code.UNAVAILABLE
+                || !description.retryDelay().equals(NO_RETRY);
     }
 
     /** Converts an error to the trailers that end a call. */

@@ -13,19 +13,19 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.settings.ServerSettings;
 import akka.japi.function.Function;
+import io.millrace.broker.cluster.ClusterRemoval;
+import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
-import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
-import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.listener.stream.NativeProtocolServer;
-import io.millrace.broker.cluster.ClusterRemoval;
+import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.storage.DiskReport;
 import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.ClusterService;
@@ -101,9 +101,9 @@ public final class GrpcServer {
     private static ServerBinding registerShutdownTasks(ServerBinding binding, ActorSystem<?> system) {
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-port", binding::unbind);
-        shutdown.addTask(
-                CoordinatedShutdown.PhaseServiceRequestsDone(), "end-requests", () -> binding.terminate(drainTimeout(system))
-                        .thenApply(terminated -> Done.getInstance()));
+        shutdown.addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), "end-requests", () -> binding.terminate(
+                        drainTimeout(system))
+                .thenApply(terminated -> Done.getInstance()));
         return binding;
     }
 
@@ -179,27 +179,38 @@ public final class GrpcServer {
         RequestMemoryPool memory = new RequestMemoryPool(
                 () -> live.get().clientListener().connectionBytesMax(),
                 () -> live.get().clientListener().pendingBytesMax());
-        serveNativeProtocol(nativeServer, new NativeApiHandler(messages, fetchApi, memory, exceptionMapper, settings.requestBytesMax()), system, settings);
+        serveNativeProtocol(
+                nativeServer,
+                new NativeApiHandler(messages, fetchApi, memory, exceptionMapper, settings.requestBytesMax()),
+                system,
+                settings);
         RequestMemoryPool unbounded = new RequestMemoryPool(() -> Long.MAX_VALUE, () -> Long.MAX_VALUE);
         return new ClusterIdFilter(backend.clusterId(), exceptionMapper, system).around(request -> {
             String connection = connectionOf(request);
             // Other requests are small, and must still get through when producers have filled the memory.
             RequestMemoryPool.Lease lease = (isCallTo(request, "Produce") ? memory : unbounded).open(connection);
             HttpRequest limited = limit.applyTo(request, lease);
-            boolean carriesRecords = isCallTo(request, "Produce") || isCallTo(request, "Fetch") || isCallTo(request, "Subscribe");
+            boolean carriesRecords =
+                    isCallTo(request, "Produce") || isCallTo(request, "Fetch") || isCallTo(request, "Subscribe");
             return (carriesRecords ? accounts.serve(limited, connection, services) : services.apply(limited))
                     .whenComplete((response, thrown) -> lease.onResponse());
         });
     }
 
-    private static void serveNativeProtocol(NativeProtocolServer nativeServer, NativeApiHandler nativeApi, ActorSystem<?> system, BrokerSettings settings) {
-        nativeServer.serve(nativeApi, system.executionContext(), settings.clientListener().inFlightRequestsMax());
+    private static void serveNativeProtocol(
+            NativeProtocolServer nativeServer,
+            NativeApiHandler nativeApi,
+            ActorSystem<?> system,
+            BrokerSettings settings) {
+        nativeServer.serve(
+                nativeApi, system.executionContext(), settings.clientListener().inFlightRequestsMax());
         CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
         shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "end-links", () -> {
             var unused = nativeServer.stop();
             return CompletableFuture.completedFuture(Done.getInstance());
         });
-        shutdown.addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), "close-links", () -> nativeServer.stop()
+        shutdown.addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), "close-links", () -> nativeServer
+                .stop()
                 .completeOnTimeout(null, drainTimeout(system).toMillis(), TimeUnit.MILLISECONDS)
                 .thenApply(ended -> {
                     nativeServer.close();
@@ -220,7 +231,8 @@ public final class GrpcServer {
     }
 
     static GroupGrpcService groups(Backend backend, RequestTimeouts timeouts) {
-        return new GroupGrpcService(backend.topics(), backend.groups(), new HighWatermarkCache(backend.gateway()), timeouts);
+        return new GroupGrpcService(
+                backend.topics(), backend.groups(), new HighWatermarkCache(backend.gateway()), timeouts);
     }
 
     private static String connectionOf(HttpRequest request) {

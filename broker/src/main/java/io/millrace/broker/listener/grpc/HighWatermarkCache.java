@@ -4,8 +4,8 @@ import io.millrace.broker.api.ApiError;
 import io.millrace.broker.api.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import java.util.Map;
@@ -64,7 +64,8 @@ final class HighWatermarkCache {
     private static ApiError lookupError(PartitionTarget partition, @Nullable Throwable thrown) {
         return thrown != null && ApiException.unwrap(thrown) instanceof ApiException cached
                 ? cached.error()
-                : new ApiError.NoLeader(partition.topic(), partition.partition(), OptionalInt.empty(), Optional.empty());
+                : new ApiError.NoLeader(
+                        partition.topic(), partition.partition(), OptionalInt.empty(), Optional.empty());
     }
 
     /** Returns the cached high watermark, or -1 if there is none. */

@@ -10,18 +10,18 @@ import io.millrace.broker.api.ApiException;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionRequest;
-import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamRequest;
 import io.millrace.protocol.v1.FetchStreamResponse;
 import io.millrace.protocol.v1.GetNativeEndpointRequest;
 import io.millrace.protocol.v1.GetNativeEndpointResponse;
-import io.millrace.protocol.v1.ListOffsetsRequest;
-import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.InitProducerRequest;
 import io.millrace.protocol.v1.InitProducerResponse;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.MessageServicePowerApi;
 import io.millrace.protocol.v1.ProduceRequest;
 import io.millrace.protocol.v1.ProduceResponse;
@@ -134,22 +134,32 @@ final class MessageGrpcService implements MessageServicePowerApi {
                 .watchTermination((notUsed, done) -> FetchApi.onStreamEnd(done, context::close));
     }
 
-    CompletionStage<OutboundResponse<ProduceStreamResponse>> produceOne(ProduceStreamRequest request, WriteContext context) {
+    CompletionStage<OutboundResponse<ProduceStreamResponse>> produceOne(
+            ProduceStreamRequest request, WriteContext context) {
         long id = request.getCorrelationId(); // retain only the id, not the request, while waiting for the response
         ResponseMemoryPool.Reservation reservation = context.newReservation();
         try {
-            return produce(request.getRequest(), timeouts.timeoutMillisOf(request.getTimeoutMillis()), context, reservation)
-                    .handle((response, thrown) ->
-                            thrown == null ? streamResponse(id).setResponse(response).build() : failed(id, thrown))
+            return produce(
+                            request.getRequest(),
+                            timeouts.timeoutMillisOf(request.getTimeoutMillis()),
+                            context,
+                            reservation)
+                    .handle((response, thrown) -> thrown == null
+                            ? streamResponse(id).setResponse(response).build()
+                            : failed(id, thrown))
                     .thenApply(streamResponse -> new OutboundResponse<>(streamResponse, reservation::release));
         } catch (RuntimeException e) {
-            return CompletableFuture.completedFuture(new OutboundResponse<>(rejection(id, e, reservation), reservation::release));
+            return CompletableFuture.completedFuture(
+                    new OutboundResponse<>(rejection(id, e, reservation), reservation::release));
         }
     }
 
     /** Reserves the response's memory before writing, because the request cannot be rejected afterwards. */
     private CompletionStage<ProduceResponse> produce(
-            ProduceRequest request, long timeoutMillis, WriteContext context, ResponseMemoryPool.Reservation reservation) {
+            ProduceRequest request,
+            long timeoutMillis,
+            WriteContext context,
+            ResponseMemoryPool.Reservation reservation) {
         ProduceValidator.ValidatedProduce accepted = validator.validate(request);
         reserveIfLarge(reservation, accepted.responseBytesMax());
         PartitionRequest.Produce produce = accepted.produce();
@@ -163,7 +173,8 @@ final class MessageGrpcService implements MessageServicePowerApi {
      * Builds the error response for a request that wrote nothing. Returns OVERLOADED instead if there is no memory for
      * its list of invalid messages.
      */
-    private ProduceStreamResponse rejection(long id, RuntimeException cause, ResponseMemoryPool.Reservation reservation) {
+    private ProduceStreamResponse rejection(
+            long id, RuntimeException cause, ResponseMemoryPool.Reservation reservation) {
         reservation.release();
         ProduceStreamResponse rejection = failed(id, cause);
         try {
@@ -208,7 +219,8 @@ final class MessageGrpcService implements MessageServicePowerApi {
     }
 
     @Override
-    public CompletionStage<GetNativeEndpointResponse> getNativeEndpoint(GetNativeEndpointRequest request, Metadata metadata) {
+    public CompletionStage<GetNativeEndpointResponse> getNativeEndpoint(
+            GetNativeEndpointRequest request, Metadata metadata) {
         return CompletableFuture.completedFuture(nativeEndpoint);
     }
 
@@ -223,8 +235,9 @@ final class MessageGrpcService implements MessageServicePowerApi {
         ProduceResponse.Builder response = response(accepted, produced.baseOffset(), duplicates)
                 .setRecordCount(produced.recordCount() - duplicates.size())
                 .setDuplicate(produced.repeated());
-        duplicates.forEach(duplicate ->
-                response.addDuplicatesBuilder().setRecord(duplicate.recordIndex()).setOffset(duplicate.offset()));
+        duplicates.forEach(duplicate -> response.addDuplicatesBuilder()
+                .setRecord(duplicate.recordIndex())
+                .setOffset(duplicate.offset()));
         leaders.remoteLeader(accepted.target()).ifPresent(response::setLeader);
         return response.build();
     }
@@ -238,15 +251,17 @@ final class MessageGrpcService implements MessageServicePowerApi {
         ProduceResponse.Builder response = ProduceResponse.newBuilder()
                 .setPartition(accepted.target().partition())
                 .setBaseOffset(baseOffset)
-                .setFlushPolicy(
-                        MetadataConversions.flushPolicy(accepted.settings().flush().when()));
+                .setFlushPolicy(MetadataConversions.flushPolicy(
+                        accepted.settings().flush().when()));
         return accepted.resultPerMessage()
                 ? response.addAllResults(accepted.messages().results(baseOffset, duplicates))
                 : response;
     }
 
     private ProduceStreamResponse failed(long id, Throwable thrown) {
-        return streamResponse(id).setError(GrpcErrors.toErrorMessage(exceptionMapper.toApiError(thrown))).build();
+        return streamResponse(id)
+                .setError(GrpcErrors.toErrorMessage(exceptionMapper.toApiError(thrown)))
+                .build();
     }
 
     private static ProduceStreamResponse.Builder streamResponse(long id) {

@@ -94,7 +94,12 @@ final class MultiPartitionFetch {
      *
      * @param mayWait whether the request allows waiting for more records
      */
-    MultiPartitionFetch(List<FetchSpec> specs, int minBytes, boolean mayWait, Sender sender, Function<Throwable, ApiError> toApiError) {
+    MultiPartitionFetch(
+            List<FetchSpec> specs,
+            int minBytes,
+            boolean mayWait,
+            Sender sender,
+            Function<Throwable, ApiError> toApiError) {
         this.slots = specs.stream().map(Slot::new).toList();
         this.minBytes = minBytes;
         this.mayWait = mayWait;
@@ -152,7 +157,9 @@ final class MultiPartitionFetch {
         if (failed || !mayWait || waitExpired || sizeBytes >= minBytes) {
             finish();
         } else {
-            slots.stream().filter(slot -> slot.fetched != null && !slot.inFlight).forEach(slot -> send(slot, true));
+            slots.stream()
+                    .filter(slot -> slot.fetched != null && !slot.inFlight)
+                    .forEach(slot -> send(slot, true));
         }
     }
 

@@ -47,7 +47,12 @@ final class NativeApiHandler implements NativeService {
     private final ExceptionMapper exceptionMapper;
     private final int requestBytesMax;
 
-    NativeApiHandler(MessageGrpcService messages, FetchApi fetchApi, RequestMemoryPool memory, ExceptionMapper exceptionMapper, int requestBytesMax) {
+    NativeApiHandler(
+            MessageGrpcService messages,
+            FetchApi fetchApi,
+            RequestMemoryPool memory,
+            ExceptionMapper exceptionMapper,
+            int requestBytesMax) {
         this.messages = messages;
         this.fetchApi = fetchApi;
         this.memory = memory;

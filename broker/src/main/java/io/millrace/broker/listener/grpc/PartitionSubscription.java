@@ -7,8 +7,8 @@ import io.millrace.broker.api.ApiError;
 import io.millrace.broker.api.ApiException;
 import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.v1.FetchRequest;
@@ -118,7 +118,8 @@ final class PartitionSubscription {
                     return failed(position, toApiError.apply(thrown));
                 })
                 .thenCompose(next -> next)
-                .thenApply(next -> Optional.of(Pair.create(next.first(), new OutboundResponse<>(next.second(), reservation::release))));
+                .thenApply(next -> Optional.of(
+                        Pair.create(next.first(), new OutboundResponse<>(next.second(), reservation::release))));
     }
 
     private PartitionTarget target() {
@@ -135,7 +136,8 @@ final class PartitionSubscription {
                 request.hasTimestampMillis() ? OptionalLong.of(request.getTimestampMillis()) : OptionalLong.empty();
         // Only the leader knows the end of the log. Starting from a lagging replica's end would return old records.
         boolean atEnd = request.hasEnd() && request.getEnd() == SubscribePartition.End.LATEST;
-        PartitionRequest.Offsets offsetsRequest = new PartitionRequest.Offsets(timestamp, atEnd ? ReadMode.LEADER : mode);
+        PartitionRequest.Offsets offsetsRequest =
+                new PartitionRequest.Offsets(timestamp, atEnd ? ReadMode.LEADER : mode);
         PartitionCall call = context.send(target, offsetsRequest, gateway.nowMillis() + requestTimeout.toMillis());
         return call.response().thenApply(reply -> {
             PartitionReply.Offsets offsets = (PartitionReply.Offsets) reply;
@@ -198,7 +200,6 @@ final class PartitionSubscription {
             return CompletableFuture.completedFuture(next);
         }
         return CompletableFuture.supplyAsync(
-                () -> next,
-                CompletableFuture.delayedExecutor(RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS, executor));
+                () -> next, CompletableFuture.delayedExecutor(RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS, executor));
     }
 }

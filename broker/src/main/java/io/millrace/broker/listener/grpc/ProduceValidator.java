@@ -2,8 +2,8 @@ package io.millrace.broker.listener.grpc;
 
 import com.google.protobuf.ByteString;
 import io.millrace.broker.api.ApiError;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
 import io.millrace.partition.raft.model.Payload;
@@ -97,8 +97,7 @@ final class ProduceValidator {
      */
     ValidatedProduce validate(ProduceRequest request) {
         if (TopicName.isInternal(request.getTopic())) {
-            throw new ApiError.InvalidRequest("topic", "clients cannot write to internal topics")
-                    .asException();
+            throw new ApiError.InvalidRequest("topic", "clients cannot write to internal topics").asException();
         }
         TopicMetadata topic = topics.topic(request.getTopic());
         if (request.getMode() == ProduceRequest.Mode.UNRECOGNIZED) {
@@ -208,7 +207,10 @@ final class ProduceValidator {
         return timestampMillis - now > settings.timestampAheadMillisMax()
                 ? Optional.of(new ApiError.InvalidRequest(
                         TIMESTAMP_FIELD,
-                        timestampMillis + " is more than " + settings.timestampAheadMillisMax() + " ms ahead of the cluster's time, " + now + "; check the producer's clock and that the unit is milliseconds, or raise the topic's " + TopicSettings.TIMESTAMP_AHEAD_MAX))
+                        timestampMillis + " is more than " + settings.timestampAheadMillisMax()
+                                + " ms ahead of the cluster's time, " + now
+                                + "; check the producer's clock and that the unit is milliseconds, or raise the topic's "
+                                + TopicSettings.TIMESTAMP_AHEAD_MAX))
                 : Optional.empty();
     }
 
@@ -239,8 +241,7 @@ final class ProduceValidator {
 
     private ValidatedProduce validateBatches(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
         if (!request.hasPartition()) {
-            throw new ApiError.InvalidRequest("partition", "is required for encoded batches")
-                    .asException();
+            throw new ApiError.InvalidRequest("partition", "is required for encoded batches").asException();
         }
         PartitionTarget target = topics.partition(topic, request.getPartition());
         ByteString bytes = request.getRecordBatches();
@@ -283,8 +284,7 @@ final class ProduceValidator {
                 if (idempotent && seen > 1) {
                     // A request has a single outcome, so it must not be partly a duplicate.
                     throw new ApiError.InvalidRequest(
-                                    "record_batches",
-                                    "an idempotent batch must be the only batch in its request")
+                                    "record_batches", "an idempotent batch must be the only batch in its request")
                             .asException();
                 }
                 Optional<ApiError> problem;
@@ -337,9 +337,7 @@ final class ProduceValidator {
         return e.reason() == CorruptRecordBatchException.Reason.TOO_LARGE
                 // Decompression stops at the limit, so the real size is unknown.
                 ? new ApiError.MessageTooLarge(
-                        "the decompressed request",
-                        decompressedBytesMax + 1L,
-                        decompressedBytesMax)
+                        "the decompressed request", decompressedBytesMax + 1L, decompressedBytesMax)
                 : new ApiError.CorruptBatch(String.valueOf(e.getMessage()), e.position());
     }
 
@@ -389,7 +387,9 @@ final class ProduceValidator {
         if (first.hasKey()) {
             return KeyPartitioner.forKey(ByteStrings.toBytes(first.getKey()), topic.partitionCount());
         }
-        int counter = roundRobinCounters.computeIfAbsent(topic.id(), id -> new AtomicInteger()).getAndIncrement();
+        int counter = roundRobinCounters
+                .computeIfAbsent(topic.id(), id -> new AtomicInteger())
+                .getAndIncrement();
         return Math.floorMod(counter, topic.partitionCount());
     }
 }

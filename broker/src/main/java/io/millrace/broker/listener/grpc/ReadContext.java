@@ -2,8 +2,8 @@ package io.millrace.broker.listener.grpc;
 
 import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -26,7 +26,11 @@ final class ReadContext {
      *
      * @param zeroCopy whether batches may stay in files until they are sent
      */
-    ReadContext(PartitionGateway gateway, HighWatermarkCache highWatermarks, ResponseMemoryPool.Account memory, boolean zeroCopy) {
+    ReadContext(
+            PartitionGateway gateway,
+            HighWatermarkCache highWatermarks,
+            ResponseMemoryPool.Account memory,
+            boolean zeroCopy) {
         this.gateway = gateway;
         this.highWatermarks = highWatermarks;
         this.memory = memory;
@@ -44,7 +48,10 @@ final class ReadContext {
 
     /** Fetches records. If there are too few and the fetch may wait, waits for more. */
     CompletionStage<PartitionReply.Fetched> fetch(
-            PartitionTarget target, PartitionRequest.Fetch fetch, long deadlineMillis, ResponseMemoryPool.Reservation reservation) {
+            PartitionTarget target,
+            PartitionRequest.Fetch fetch,
+            long deadlineMillis,
+            ResponseMemoryPool.Reservation reservation) {
         if (fetch.waitUntilMillis() <= gateway.nowMillis() || highWatermarks.get(target.key()) >= 0) {
             return fetched(send(target, fetch, deadlineMillis, reservation));
         }
@@ -67,7 +74,11 @@ final class ReadContext {
     }
 
     /** Sends a fetch. A fetch at the end of the log reserves no memory until records arrive. */
-    PartitionCall send(PartitionTarget target, PartitionRequest.Fetch fetch, long deadlineMillis, ResponseMemoryPool.Reservation reservation) {
+    PartitionCall send(
+            PartitionTarget target,
+            PartitionRequest.Fetch fetch,
+            long deadlineMillis,
+            ResponseMemoryPool.Reservation reservation) {
         long end = highWatermarks.get(target.key());
         boolean hasRecords = end < 0 || fetch.offset() < end;
         PartitionRequest.Fetch limited = hasRecords ? fetch.withMaxBytes(reservation.reserve(fetch.maxBytes())) : fetch;

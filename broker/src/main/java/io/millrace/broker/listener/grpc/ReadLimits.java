@@ -27,7 +27,8 @@ record ReadLimits(int maxBytes, int minBytes, int waitMillis) {
         int maxBytes = bytes(request.getMaxBytes(), BYTES_DEFAULT, bytesMax);
         int wait = request.getMaxWaitMillis();
         if (wait < 0 || wait > WAIT_MILLIS_MAX) {
-            throw invalid("max_wait_millis", Integer.toUnsignedString(wait) + " exceeds the limit of " + WAIT_MILLIS_MAX);
+            throw invalid(
+                    "max_wait_millis", Integer.toUnsignedString(wait) + " exceeds the limit of " + WAIT_MILLIS_MAX);
         }
         return new ReadLimits(maxBytes, bytes(request.getMinBytes(), 1, maxBytes), wait);
     }

@@ -1,9 +1,9 @@
 package io.millrace.broker.listener.grpc;
 
 import io.millrace.broker.api.ReplicationWarnings;
+import io.millrace.broker.routing.ActiveReassignment;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.LeaderView;
-import io.millrace.broker.routing.ActiveReassignment;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.controller.api.ControllerReply;
 import io.millrace.controller.metadata.BrokerRegistration;
@@ -11,13 +11,13 @@ import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.controller.placement.PlannedReassignment;
+import io.millrace.controller.placement.ReplicaBalancer;
 import io.millrace.protocol.v1.ListBrokersResponse;
 import io.millrace.protocol.v1.ListReassignmentsResponse;
 import io.millrace.protocol.v1.Move;
-import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.Reassignment;
+import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.RebalanceReplicasResponse;
 import io.millrace.protocol.v1.ReplicaLoad;
 import java.util.HashMap;
@@ -31,7 +31,8 @@ final class ReassignmentConversions {
     private ReassignmentConversions() {}
 
     static ReassignmentPlan plan(ControllerReply.MovePlan plan) {
-        ReassignmentPlan.Builder builder = ReassignmentPlan.newBuilder().addAllBrokers(shares(plan.before(), plan.after()));
+        ReassignmentPlan.Builder builder =
+                ReassignmentPlan.newBuilder().addAllBrokers(shares(plan.before(), plan.after()));
         plan.moves().forEach(move -> builder.addMoves(move(move)));
         builder.addAllWarnings(ReplicationWarnings.of(plan.moves()));
         plan.before().forEach((broker, share) -> builder.putReplicasBefore(broker, share.replicas()));

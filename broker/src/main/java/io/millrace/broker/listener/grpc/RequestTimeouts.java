@@ -54,7 +54,9 @@ final class RequestTimeouts {
      * Returns the timeout of a request in a stream. A request without one gets the default plus {@code extraMillis}.
      */
     long timeoutMillisOf(int requested, long extraMillis) {
-        return requested == 0 ? atMost(defaultTimeout.toMillis() + extraMillis) : withMargin(Integer.toUnsignedLong(requested));
+        return requested == 0
+                ? atMost(defaultTimeout.toMillis() + extraMillis)
+                : withMargin(Integer.toUnsignedLong(requested));
     }
 
     private long withMargin(long millis) {

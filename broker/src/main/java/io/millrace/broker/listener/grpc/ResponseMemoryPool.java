@@ -115,7 +115,8 @@ public final class ResponseMemoryPool {
         int reserve(int requested) {
             synchronized (ResponseMemoryPool.this) {
                 long available = availableFor(account.connection, held);
-                int granted = (int) Math.min(requested, Math.max(RESERVATION_BYTES_MIN, available / RESPONSE_SHARE_DIVISOR));
+                int granted =
+                        (int) Math.min(requested, Math.max(RESERVATION_BYTES_MIN, available / RESPONSE_SHARE_DIVISOR));
                 hold(held + granted, available);
                 return granted;
             }

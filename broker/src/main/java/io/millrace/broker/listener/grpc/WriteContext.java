@@ -2,8 +2,8 @@ package io.millrace.broker.listener.grpc;
 
 import io.millrace.broker.routing.PartitionCall;
 import io.millrace.broker.routing.PartitionGateway;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
@@ -37,7 +37,8 @@ final class WriteContext {
      *
      * @throws io.millrace.broker.api.ApiException OVERLOADED if the connection has too many bytes in flight
      */
-    CompletionStage<PartitionReply> send(PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis) {
+    CompletionStage<PartitionReply> send(
+            PartitionTarget target, PartitionRequest.Produce produce, long deadlineMillis) {
         RequestMemoryPool.Lease lease = pending.open(responseMemory.connection());
         lease.reserve(produce.sizeBytes());
         PartitionCall call = gateway.send(target, produce, deadlineMillis);

@@ -12,8 +12,9 @@ final class ActionEndpoints {
     static List<HttpEndpoint> endpoints(ManagementBackend.Components components) {
         JsonActions actions = components.actions();
         return actions.names().stream()
-                .map(name -> HttpEndpoint.post("/api/v1/actions/" + name, request -> actions.perform(name, request.body())
-                        .thenApply(Json::ok)))
+                .map(name ->
+                        HttpEndpoint.post("/api/v1/actions/" + name, request -> actions.perform(name, request.body())
+                                .thenApply(Json::ok)))
                 .toList();
     }
 }

@@ -3,25 +3,25 @@ package io.millrace.broker.listener.http;
 import io.millrace.broker.api.ApiError;
 import io.millrace.broker.api.Readiness;
 import io.millrace.broker.api.ReplicationWarnings;
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
-import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
-import io.millrace.broker.routing.Leader;
+import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.routing.ActiveReassignment;
+import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.api.ControllerReply;
-import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.controller.metadata.BrokerState;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.controller.quorum.MetadataReplica;
 import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.ProposalCounters;
-import io.millrace.partition.raft.routing.ReplicaId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -218,7 +218,8 @@ final class ClusterEndpoints {
         static final int LISTED_MAX = 100;
 
         static ActiveReassignments of(List<ActiveReassignment> all) {
-            return new ActiveReassignments(all.size(), all.stream().limit(LISTED_MAX).toList());
+            return new ActiveReassignments(
+                    all.size(), all.stream().limit(LISTED_MAX).toList());
         }
     }
 
@@ -258,18 +259,22 @@ final class ClusterEndpoints {
         return new Voters(
                 metadata().quorum().roles().entrySet().stream()
                         .map(role -> new Voter(
-                                role.getKey(), role.getValue(), components.alive().test(role.getKey())))
+                                role.getKey(),
+                                role.getValue(),
+                                components.alive().test(role.getKey())))
                         .toList(),
                 components.settings().get().reassignments().quorumSize());
     }
 
     Object disk() {
         DiskReport.State state = components.disk().state();
-        return new Disk(state.space(), state.freeBytes(), components.diskReserve().bytes());
+        return new Disk(
+                state.space(), state.freeBytes(), components.diskReserve().bytes());
     }
 
     Object topics() {
-        return new Topics(metadata().topics().values().stream().map(this::toResponse).toList());
+        return new Topics(
+                metadata().topics().values().stream().map(this::toResponse).toList());
     }
 
     Object topic(String name) {
@@ -277,7 +282,8 @@ final class ClusterEndpoints {
     }
 
     CompletionStage<GroupList> groups() {
-        return components.groups()
+        return components
+                .groups()
                 .list(TIMEOUT.toMillis())
                 .thenApply(coordinators -> new GroupList(coordinators.stream()
                         .flatMap(coordinator -> coordinator.groups().stream()
@@ -288,9 +294,11 @@ final class ClusterEndpoints {
     }
 
     CompletionStage<GroupPage> group(String name) {
-        return components.groups()
+        return components
+                .groups()
                 .describe(name, TIMEOUT.toMillis(), TIMEOUT.toMillis())
-                .thenApply(description -> toResponse(description, components.groups().coordinatorPartition(name)));
+                .thenApply(description ->
+                        toResponse(description, components.groups().coordinatorPartition(name)));
     }
 
     private static GroupPage toResponse(GroupCoordinatorClient.Description description, int coordinatorPartition) {
@@ -333,7 +341,8 @@ final class ClusterEndpoints {
 
     CompletionStage<ControllerPage> controller() {
         ClusterMetadata metadata = components.view().current();
-        return components.controllerClient()
+        return components
+                .controllerClient()
                 .describeController(TIMEOUT)
                 .thenApply(description -> new ControllerPage(
                         metadata.controllerEpoch(),
@@ -392,7 +401,8 @@ final class ClusterEndpoints {
                     statuses.values().stream().flatMap(Optional::stream).toList();
             SortedMap<Integer, Long> byBroker = new TreeMap<>();
             responses.forEach(status -> byBroker.merge(status.brokerId(), status.sizeBytes(), Long::sum));
-            long bytes = responses.stream().mapToLong(PartitionStatus::sizeBytes).sum();
+            long bytes =
+                    responses.stream().mapToLong(PartitionStatus::sizeBytes).sum();
             return new TopicDisk(name, bytes, byBroker, replicas.size() - responses.size());
         });
     }
@@ -450,7 +460,8 @@ final class ClusterEndpoints {
     private Topic toResponse(TopicMetadata topic) {
         List<Partition> partitions = new ArrayList<>();
         for (int number = 0; number < topic.partitionCount(); number++) {
-            Optional<Leader> leader = components.leaders()
+            Optional<Leader> leader = components
+                    .leaders()
                     .leaderOf(new PartitionKey(topic.id(), number))
                     .filter(Leader::reachable);
             partitions.add(new Partition(

@@ -21,7 +21,8 @@ final class ErrorResponses {
             return of(httpException.status, httpException.reason, String.valueOf(httpException.getMessage()));
         }
         HttpErrors.HttpError error = HttpErrors.of(thrown);
-        return Json.of(error.status(), new ErrorBody(error.reason(), error.message(), ProtoJson.errorData(error.data())));
+        return Json.of(
+                error.status(), new ErrorBody(error.reason(), error.message(), ProtoJson.errorData(error.data())));
     }
 
     /** An error that exists only in the HTTP API. */

@@ -89,10 +89,13 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         // With an unread body, the connection would close after the response, and the client's next request would fail.
         request.discardEntityBytes(materializer);
         return CompletableFuture.completedFuture(
-                otherMethods.isEmpty() ? ErrorResponses.of(404, "NOT_FOUND", "no such endpoint") : wrongMethod(otherMethods));
+                otherMethods.isEmpty()
+                        ? ErrorResponses.of(404, "NOT_FOUND", "no such endpoint")
+                        : wrongMethod(otherMethods));
     }
 
-    private CompletionStage<HttpResponse> dispatch(HttpEndpoint endpoint, List<String> parameters, HttpRequest request) {
+    private CompletionStage<HttpResponse> dispatch(
+            HttpEndpoint endpoint, List<String> parameters, HttpRequest request) {
         try {
             if (endpoint.method().equals(HttpMethods.GET)) {
                 return endpoint.handler().handle(new HttpEndpoint.Request(parameters, ""));
@@ -121,10 +124,12 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
      */
     static void checkMayChange(HttpRequest request, boolean allowsChanges) {
         if (!allowsChanges) {
-            throw new ErrorResponses.HttpException(403, "CHANGES_NOT_ALLOWED", "millrace.http.read-only is on for this broker");
+            throw new ErrorResponses.HttpException(
+                    403, "CHANGES_NOT_ALLOWED", "millrace.http.read-only is on for this broker");
         }
         if (request.getHeader("Origin").isPresent()) {
-            throw new ErrorResponses.HttpException(403, "CHANGES_NOT_ALLOWED", "changes from web pages are not accepted");
+            throw new ErrorResponses.HttpException(
+                    403, "CHANGES_NOT_ALLOWED", "changes from web pages are not accepted");
         }
         if (!request.entity().getContentType().mediaType().equals(MediaTypes.APPLICATION_JSON)) {
             throw new ErrorResponses.HttpException(
@@ -140,15 +145,20 @@ public final class ManagementRoutes extends AllDirectives implements ManagementR
         return ErrorResponses.of(
                         405,
                         "METHOD_NOT_ALLOWED",
-                        "this endpoint supports only " + String.join(", ", supported.stream().map(HttpMethod::name).toList()))
+                        "this endpoint supports only "
+                                + String.join(
+                                        ", ",
+                                        supported.stream().map(HttpMethod::name).toList()))
                 .addHeader(Allow.create(allowed.toArray(HttpMethod[]::new)));
     }
 
     /** Returns the error for a body that could not be read. If the connection broke, no client receives it anyway. */
     private static HttpResponse unreadableBody(Throwable problem) {
         HttpResponse response = problem instanceof TimeoutException
-                ? ErrorResponses.of(408, "BODY_TOO_SLOW", "the request body did not arrive within " + BODY_MILLIS_MAX + " ms")
-                : ErrorResponses.of(413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + BODY_BYTES_MAX + " bytes");
+                ? ErrorResponses.of(
+                        408, "BODY_TOO_SLOW", "the request body did not arrive within " + BODY_MILLIS_MAX + " ms")
+                : ErrorResponses.of(
+                        413, "BODY_TOO_LARGE", "the request body exceeds the limit of " + BODY_BYTES_MAX + " bytes");
         return response.addHeader(Connection.create("close"));
     }
 }

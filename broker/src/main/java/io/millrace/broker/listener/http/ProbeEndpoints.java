@@ -24,7 +24,8 @@ final class ProbeEndpoints {
                 HttpEndpoint.json("/alive", () -> new Alive("UP")),
                 HttpEndpoint.get("/ready", request -> CompletableFuture.completedFuture(ready(components.readiness()))),
                 HttpEndpoint.get("/metrics", request -> CompletableFuture.completedFuture(metrics(components))),
-                HttpEndpoint.get("/api/v1/health", request -> components.health()
+                HttpEndpoint.get("/api/v1/health", request -> components
+                        .health()
                         .check()
                         .thenApply(report ->
                                 Json.of(report.status() == HealthReport.Status.CRITICAL ? 503 : 200, report))));

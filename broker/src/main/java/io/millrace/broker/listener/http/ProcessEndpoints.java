@@ -27,7 +27,8 @@ final class ProcessEndpoints {
                         "/api/v1/configuration",
                         () -> new Configuration(
                                 components.brokerId(),
-                                ConfiguredValue.allOf(components.settings().get().akka()))),
+                                ConfiguredValue.allOf(
+                                        components.settings().get().akka()))),
                 HttpEndpoint.json("/api/v1/loggers", LogLevels::page),
                 HttpEndpoint.post(
                         "/api/v1/loggers",
@@ -43,7 +44,8 @@ final class ProcessEndpoints {
     }
 
     private static String openApi() {
-        try (InputStream in = Objects.requireNonNull(ProcessEndpoints.class.getResourceAsStream("/io/millrace/broker/listener/http/openapi.yaml"))) {
+        try (InputStream in = Objects.requireNonNull(
+                ProcessEndpoints.class.getResourceAsStream("/io/millrace/broker/listener/http/openapi.yaml"))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {
             throw new UncheckedIOException(e);

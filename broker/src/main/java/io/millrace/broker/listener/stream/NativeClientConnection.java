@@ -1,10 +1,10 @@
 package io.millrace.broker.listener.stream;
 
+import io.millrace.protocol.net.ChannelHandler;
 import io.millrace.protocol.net.EventLoop;
 import io.millrace.protocol.net.FrameAssembler;
 import io.millrace.protocol.net.FrameHandler;
 import io.millrace.protocol.net.FrameWriter;
-import io.millrace.protocol.net.ChannelHandler;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
@@ -209,10 +209,14 @@ final class NativeClientConnection implements ChannelHandler, FrameHandler {
     void closeIfStalled(long nowMillis) {
         boolean expectsInput = session == null || frames.hasPartialFrame();
         if (requestStall.isStalled(expectsInput && isReading(), frames.consumedBytes(), nowMillis)) {
-            LOG.info("Closing a client connection: an incomplete request made no progress for {} ms", STALL_TIMEOUT_MILLIS);
+            LOG.info(
+                    "Closing a client connection: an incomplete request made no progress for {} ms",
+                    STALL_TIMEOUT_MILLIS);
             close();
         } else if (responseStall.isStalled(writer.queuedBytes() > 0, writer.progress(), nowMillis)) {
-            LOG.info("Closing a client connection: the client has not read any responses for {} ms", STALL_TIMEOUT_MILLIS);
+            LOG.info(
+                    "Closing a client connection: the client has not read any responses for {} ms",
+                    STALL_TIMEOUT_MILLIS);
             close();
         }
     }

@@ -3,8 +3,8 @@ package io.millrace.broker.listener.stream;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.protocol.net.Acceptor;
-import io.millrace.protocol.net.EventLoop;
 import io.millrace.protocol.net.ChannelHandler;
+import io.millrace.protocol.net.EventLoop;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -34,11 +34,10 @@ public final class NativeProtocolServer implements Closeable {
 
     private NativeProtocolServer(Acceptor acceptor) throws IOException {
         this.acceptor = acceptor;
-        this.loop = new EventLoop(
-                 new EventLoop.Tick(TICK_MILLIS, this::tick), error -> LOG.atLevel(
-                                error instanceof Error ? Level.ERROR : Level.DEBUG)
-                        .setCause(error)
-                        .log("Closing a client connection"));
+        this.loop = new EventLoop(new EventLoop.Tick(TICK_MILLIS, this::tick), error -> LOG.atLevel(
+                        error instanceof Error ? Level.ERROR : Level.DEBUG)
+                .setCause(error)
+                .log("Closing a client connection"));
     }
 
     /**
@@ -52,9 +51,7 @@ public final class NativeProtocolServer implements Closeable {
                 new InetSocketAddress(settings.clientListener().address().host(), port);
         try {
             Acceptor acceptor = Acceptor.bind(
-                    listen,
-                    admission,
-                    error -> LOG.warn("Cannot accept a client connection: {}", error.getMessage()));
+                    listen, admission, error -> LOG.warn("Cannot accept a client connection: {}", error.getMessage()));
             if (port == 0 && settings.needsPort(acceptor.port())) {
                 try (acceptor) { // hold this port until another one is bound
                     return open(settings, admission);
@@ -81,7 +78,8 @@ public final class NativeProtocolServer implements Closeable {
     private void accept(SocketChannel channel, NativeService service, Executor executor, int requestsMax)
             throws IOException {
         ChannelHandler.enableKeepAlive(channel);
-        connections.add(new NativeClientConnection(channel, loop, service, executor, requestsMax, identity, this::onConnectionClosed));
+        connections.add(new NativeClientConnection(
+                channel, loop, service, executor, requestsMax, identity, this::onConnectionClosed));
     }
 
     private void tick() {

@@ -1,6 +1,5 @@
 package io.millrace.broker.observability.health;
 
-import io.millrace.partition.serialization.SerialName;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.javadsl.AbstractBehavior;
@@ -10,6 +9,7 @@ import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.receptionist.Receptionist;
 import akka.actor.typed.receptionist.ServiceKey;
 import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.SerialName;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -94,7 +94,8 @@ public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
 
     private Behavior<Command> onTime(Time message) {
         long askedMillis = TimeUnit.NANOSECONDS.toMillis(message.askedNanos());
-        readings.put(message.brokerId(), ClusterClock.Reading.of(message.millis(), askedMillis, clocks.monotonicMillis()));
+        readings.put(
+                message.brokerId(), ClusterClock.Reading.of(message.millis(), askedMillis, clocks.monotonicMillis()));
         respondedInRound.add(message.brokerId());
         clocks.update(readings);
         return this;

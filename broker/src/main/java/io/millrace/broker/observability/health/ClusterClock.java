@@ -49,7 +49,8 @@ public final class ClusterClock {
 
     private final LongSupplier wallMillis;
     private final LongSupplier monotonicMillis;
-    private volatile Snapshot snapshot = new Snapshot(Map.of(), new Reading(Long.MIN_VALUE, Long.MAX_VALUE), Long.MAX_VALUE);
+    private volatile Snapshot snapshot =
+            new Snapshot(Map.of(), new Reading(Long.MIN_VALUE, Long.MAX_VALUE), Long.MAX_VALUE);
 
     /** The recent offsets of the agreed time, by monotonic time. Used only by the caller of {@link #update}. */
     private final SortedMap<Long, Long> recentOffsets = new TreeMap<>();
@@ -105,8 +106,8 @@ public final class ClusterClock {
         long localOffset = wallMillis() - monotonicMillis();
         SortedMap<Integer, Duration> differences = new TreeMap<>();
         snapshot.others()
-                .forEach((broker, reading) ->
-                        differences.put(broker, Duration.ofMillis(Math.abs(reading.closestTo(localOffset) - localOffset))));
+                .forEach((broker, reading) -> differences.put(
+                        broker, Duration.ofMillis(Math.abs(reading.closestTo(localOffset) - localOffset))));
         return differences;
     }
 

@@ -49,7 +49,8 @@ public record FileDescriptors(long open, long max) {
                 ? Optional.empty()
                 : Optional.of(String.format(
                         Locale.ROOT,
-                        "The open file limit (ulimit -n) is %,d, which is enough for about %,d replicas." + " At least %,d is recommended",
+                        "The open file limit (ulimit -n) is %,d, which is enough for about %,d replicas."
+                                + " At least %,d is recommended",
                         max,
                         max / PER_REPLICA,
                         RECOMMENDED_LIMIT));

@@ -1,15 +1,15 @@
 package io.millrace.broker.observability.health;
 
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.broker.config.DiskReserve;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.protocol.ByteSize;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -107,7 +107,8 @@ final class HealthCheck {
             report(Problem.BROKER_NOT_READY, self, String.join(", ", observed.missing()));
         }
         long reserve = observed.reserve().bytes();
-        String spaceDetail = ByteSize.format(observed.disk().freeBytes()) + " free, the reserve is " + ByteSize.format(reserve);
+        String spaceDetail =
+                ByteSize.format(observed.disk().freeBytes()) + " free, the reserve is " + ByteSize.format(reserve);
         if (observed.disk().space() != DiskSpace.NORMAL) {
             report(Problem.DISK_FULL, self, spaceDetail);
         } else if (reserve > 0 && observed.disk().isKnown() && observed.disk().freeBytes() < 2 * reserve) {
@@ -142,7 +143,8 @@ final class HealthCheck {
                     "controller",
                     controller.isEmpty()
                             ? "no controller is known"
-                            : "the last controller was on broker " + controller.getAsInt() + ", which cannot be reached");
+                            : "the last controller was on broker " + controller.getAsInt()
+                                    + ", which cannot be reached");
         }
     }
 
@@ -256,7 +258,8 @@ final class HealthCheck {
                     .findFirst();
             if (broker != id.brokerId()) {
                 peer.ifPresent(one -> lagEntriesMax = Math.max(lagEntriesMax, one.lagEntries()));
-                problemOf(peer, broker, requiredIndex).ifPresent(problem -> behind.add("broker " + broker + " " + problem));
+                problemOf(peer, broker, requiredIndex)
+                        .ifPresent(problem -> behind.add("broker " + broker + " " + problem));
             }
         }
         if (!behind.isEmpty()) {

@@ -7,17 +7,17 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.broker.api.Readiness;
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.broker.config.DiskReserve;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionKey;
-import io.millrace.controller.quorum.MetadataReplica;
-import io.millrace.controller.quorum.MetadataView;
+import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.replica.api.PartitionStatus;
+import io.millrace.controller.quorum.MetadataReplica;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.api.PartitionStatus;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -173,7 +173,8 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
                 sources.files().get(),
                 sources.connectionLimitsReached().get(),
                 sources.clocks().differences()));
-        HealthReport report = history.report(sources.brokerId(), clock.instant(), result.findings(), result.statistics());
+        HealthReport report =
+                history.report(sources.brokerId(), clock.instant(), result.findings(), result.statistics());
         health.update(report);
         if (byTimer) {
             byTimer = false;

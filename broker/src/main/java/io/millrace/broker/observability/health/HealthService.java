@@ -23,8 +23,8 @@ public final class HealthService {
             HealthMonitor.Sources sources,
             Clock clock,
             Function<Behavior<HealthMonitor.Command>, ActorRef<HealthMonitor.Command>> spawn) {
-        this.last =
-                new HealthReport(sources.brokerId(), Instant.EPOCH, HealthReport.Status.OK, List.of(), HealthStatistics.NONE);
+        this.last = new HealthReport(
+                sources.brokerId(), Instant.EPOCH, HealthReport.Status.OK, List.of(), HealthStatistics.NONE);
         this.monitor = spawn.apply(HealthMonitor.create(sources, this, clock));
     }
 

@@ -7,46 +7,70 @@ package io.millrace.broker.observability.health;
 public enum Problem {
     BROKER_NOT_READY(
             Severity.CRITICAL,
-            "If this persists after a start, check that a majority of the metadata voters is running and" + " that they can reach each other. The broker's log says what it is waiting for."),
+            "If this persists after a start, check that a majority of the metadata voters is running and"
+                    + " that they can reach each other. The broker's log says what it is waiting for."),
     NO_LEADER(
             Severity.CRITICAL,
-            "Start the brokers that hold the partition's replicas; a majority of them must run to elect a" + " leader. After a failure, an election takes a few seconds. A replica that reports" + " REBUILDING_REPLICA has lost its disk and cannot vote, so the others must form a majority" + " without it. With two replicas that is impossible, and the partition cannot be recovered" + " yet (see the operations guide on lost disks)."),
+            "Start the brokers that hold the partition's replicas; a majority of them must run to elect a"
+                    + " leader. After a failure, an election takes a few seconds. A replica that reports"
+                    + " REBUILDING_REPLICA has lost its disk and cannot vote, so the others must form a majority"
+                    + " without it. With two replicas that is impossible, and the partition cannot be recovered"
+                    + " yet (see the operations guide on lost disks)."),
     NO_CONTROLLER(
             Severity.CRITICAL,
-            "Start the metadata voters (millrace cluster voters list). Until a majority of them runs," + " topics cannot be changed and brokers cannot join. Producing and consuming are not affected."),
+            "Start the metadata voters (millrace cluster voters list). Until a majority of them runs,"
+                    + " topics cannot be changed and brokers cannot join. Producing and consuming are not affected."),
     CONTROLLER_FAILOVER(
             Severity.WARNING,
-            "No action is needed. Another broker takes over within 10 seconds of a crash, or within 40" + " seconds if the broker is unresponsive. Topics cannot be changed until then."),
+            "No action is needed. Another broker takes over within 10 seconds of a crash, or within 40"
+                    + " seconds if the broker is unresponsive. Topics cannot be changed until then."),
     DISK_FULL(
             Severity.CRITICAL,
-            "Free space on the disk of millrace.data-dir: delete topics, reduce their retention" + " (millrace topic alter TOPIC --config retention.ms=...), reassign partitions to other" + " brokers (millrace topic reassign TOPIC:PARTITION --to ...), or enlarge the disk. Leaders on" + " this broker reject writes until more than millrace.disk-reserve is free, and then resume" + " automatically."),
+            "Free space on the disk of millrace.data-dir: delete topics, reduce their retention"
+                    + " (millrace topic alter TOPIC --config retention.ms=...), reassign partitions to other"
+                    + " brokers (millrace topic reassign TOPIC:PARTITION --to ...), or enlarge the disk. Leaders on"
+                    + " this broker reject writes until more than millrace.disk-reserve is free, and then resume"
+                    + " automatically."),
     FAILED_REPLICA(
             Severity.CRITICAL,
-            "Check the disk and the broker's log, then restart the broker to reopen the replica's log." + " The partition continues on its other replicas."),
+            "Check the disk and the broker's log, then restart the broker to reopen the replica's log."
+                    + " The partition continues on its other replicas."),
     DAMAGED_REPLICA(
             Severity.WARNING,
-            "With three or more replicas, it is rebuilt automatically once all the others are running." + " With fewer, copy the readable records to another topic. Check the disk."),
+            "With three or more replicas, it is rebuilt automatically once all the others are running."
+                    + " With fewer, copy the readable records to another topic. Check the disk."),
     REBUILDING_REPLICA(
             Severity.WARNING,
-            "No action is needed if the partition has a leader: the replica catches up from the leader and" + " then becomes a voter again. To elect a leader, the other running replicas must be a" + " majority of all replicas. Two of three are, but one of two is not (see the operations" + " guide on lost disks)."),
+            "No action is needed if the partition has a leader: the replica catches up from the leader and"
+                    + " then becomes a voter again. To elect a leader, the other running replicas must be a"
+                    + " majority of all replicas. Two of three are, but one of two is not (see the operations"
+                    + " guide on lost disks)."),
     RECOVERING_REPLICA(
             Severity.WARNING,
-            "No action is needed if the broker has just started and is reading its logs. If this persists," + " check the disk and the broker's log."),
+            "No action is needed if the broker has just started and is reading its logs. If this persists,"
+                    + " check the disk and the broker's log."),
     UNDER_REPLICATED(
             Severity.WARNING,
-            "Start the brokers that cannot be reached. Replace a permanently lost broker with" + " millrace broker decommission BROKER. A lagging replica catches up automatically. If its lag" + " has not decreased after a few minutes, check its broker's log and look for other problems" + " there, such as DISK_FULL or FAILED_REPLICA."),
+            "Start the brokers that cannot be reached. Replace a permanently lost broker with"
+                    + " millrace broker decommission BROKER. A lagging replica catches up automatically. If its lag"
+                    + " has not decreased after a few minutes, check its broker's log and look for other problems"
+                    + " there, such as DISK_FULL or FAILED_REPLICA."),
     BROKER_DOWN(
             Severity.WARNING,
-            "Restart the broker with its data directory. If that is lost, start it with an empty one;" + " partitions with three or more replicas are then restored from the other replicas. If any" + " have fewer, first read the operations guide on lost disks."),
+            "Restart the broker with its data directory. If that is lost, start it with an empty one;"
+                    + " partitions with three or more replicas are then restored from the other replicas. If any"
+                    + " have fewer, first read the operations guide on lost disks."),
     DISK_LOW(
             Severity.WARNING,
             "Less than twice millrace.disk-reserve is free. Enlarge the disk, or reduce the retention of topics."),
     CLOCK_SKEW(
             Severity.WARNING,
-            "Synchronize the machines' clocks with NTP. Retention uses the time that most brokers agree on." + " Records without a timestamp get that time, or their broker's time if it is later."),
+            "Synchronize the machines' clocks with NTP. Retention uses the time that most brokers agree on."
+                    + " Records without a timestamp get that time, or their broker's time if it is later."),
     FILE_DESCRIPTORS_LOW(
             Severity.WARNING,
-            "Raise the open file limit (ulimit -n, or LimitNOFILE in systemd; allow three per replica) and" + " restart the broker. At the limit, replicas fail and clients cannot connect."),
+            "Raise the open file limit (ulimit -n, or LimitNOFILE in systemd; allow three per replica) and"
+                    + " restart the broker. At the limit, replicas fail and clients cannot connect."),
     CONNECTION_LIMIT_REACHED(
             Severity.WARNING,
             "The port rejects new connections until others close. Find the clients that hold them (the broker's"

@@ -47,8 +47,8 @@ public final class Logging {
             }
         }
         settings.logFile()
-                .ifPresent(file ->
-                        addFileAppender(file, context, json ? new JsonLinesEncoder(settings.brokerId()) : new PatternLayoutEncoder()));
+                .ifPresent(file -> addFileAppender(
+                        file, context, json ? new JsonLinesEncoder(settings.brokerId()) : new PatternLayoutEncoder()));
     }
 
     private static void addFileAppender(Path file, LoggerContext context, Encoder<ILoggingEvent> encoder) {

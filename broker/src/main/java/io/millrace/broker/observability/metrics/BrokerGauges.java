@@ -6,20 +6,20 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
 import io.millrace.broker.api.Readiness;
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.broker.config.DiskReserve;
 import io.millrace.broker.coordinator.group.GroupLagCache;
-import io.millrace.broker.observability.health.HealthStatistics;
-import io.millrace.broker.observability.health.HealthService;
 import io.millrace.broker.observability.health.HealthReport;
+import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.observability.health.HealthStatistics;
 import io.millrace.broker.observability.health.Problem;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
-import io.millrace.controller.quorum.MetadataView;
+import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.MetadataQuorum;
-import io.millrace.partition.raft.transport.PeerConnections;
-import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.transport.PeerConnections;
 import io.millrace.protocol.TopicName;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -65,7 +65,11 @@ public final class BrokerGauges {
                 .description("Size of the logs on this broker in bytes, excluding indexes and preallocated space.")
                 .register(registry);
         this.groupLags = new GroupLagMeters(registry, topics.topicsMax());
-        gauge("millrace.build", "Always 1. The label gives the broker's version.", Tags.of("version", sources.version()), () -> 1);
+        gauge(
+                "millrace.build",
+                "Always 1. The label gives the broker's version.",
+                Tags.of("version", sources.version()),
+                () -> 1);
         gauge(
                 "millrace.ready",
                 "1 if this broker is ready to serve clients, otherwise 0.",
@@ -74,14 +78,18 @@ public final class BrokerGauges {
                 "millrace.pending.requests",
                 "Requests that this broker has accepted but not yet responded to.",
                 sources.gateway()::pendingRequests);
-        gauge("millrace.pending.bytes", "Bytes of records in requests that this broker has accepted but not yet responded to.", sources.gateway()::pendingBytes);
+        gauge(
+                "millrace.pending.bytes",
+                "Bytes of records in requests that this broker has accepted but not yet responded to.",
+                sources.gateway()::pendingBytes);
         gauge(
                 "millrace.response.buffer.bytes",
                 "Memory reserved for responses that are being built or have not been sent yet, in bytes.",
                 () -> sources.responseBytes().getAsLong());
         gauge(
                 "millrace.log.cache.bytes",
-                "Bytes of recent log entries cached in memory for followers and for consumers at the end " + "of the log.",
+                "Bytes of recent log entries cached in memory for followers and for consumers at the end "
+                        + "of the log.",
                 () -> sources.cacheBytes().getAsLong());
         cluster();
         disk();
@@ -92,16 +100,21 @@ public final class BrokerGauges {
                 () -> sources.clientConnections().getAsInt());
         gauge(
                 "millrace.peer.connections",
-                "Brokers to which this broker has a direct replication connection. Replication to the " + "others uses Akka remoting, which is slower.",
+                "Brokers to which this broker has a direct replication connection. Replication to the "
+                        + "others uses Akka remoting, which is slower.",
                 sources.peerConnections()::count);
-        FunctionCounter.builder("millrace.raft.messages.dropped", sources.peerConnections(), PeerConnections::framesDropped)
-                .description(
-                        "Raft messages dropped because the send queue for a broker was full. Raft retransmits " + "what is needed.")
+        FunctionCounter.builder(
+                        "millrace.raft.messages.dropped", sources.peerConnections(), PeerConnections::framesDropped)
+                .description("Raft messages dropped because the send queue for a broker was full. Raft retransmits "
+                        + "what is needed.")
                 .register(registry);
     }
 
     private void cluster() {
-        gauge("millrace.brokers.up", "Registered brokers that this broker can reach, including itself.", this::brokersUp);
+        gauge(
+                "millrace.brokers.up",
+                "Registered brokers that this broker can reach, including itself.",
+                this::brokersUp);
         gauge(
                 "millrace.brokers.registered",
                 "Brokers registered in the cluster.",
@@ -137,7 +150,8 @@ public final class BrokerGauges {
         for (Problem problem : Problem.values()) {
             gauge(
                     "millrace.problems",
-                    "Partitions, replicas or brokers affected by each problem of /api/v1/health. Updated " + "every 5 seconds.",
+                    "Partitions, replicas or brokers affected by each problem of /api/v1/health. Updated "
+                            + "every 5 seconds.",
                     Tags.of(
                             "problem",
                             problem.name(),
@@ -150,7 +164,8 @@ public final class BrokerGauges {
         }
         statisticGauge(
                 "millrace.partitions.under.replicated",
-                "Partitions led by this broker with a replica that is unreachable or seconds behind, plus " + "partitions without a leader, each counted by one broker.",
+                "Partitions led by this broker with a replica that is unreachable or seconds behind, plus "
+                        + "partitions without a leader, each counted by one broker.",
                 HealthStatistics::underReplicated);
         statisticGauge(
                 "millrace.partitions.offline",
@@ -186,7 +201,8 @@ public final class BrokerGauges {
         for (DiskSpace space : DiskSpace.values()) {
             gauge(
                     "millrace.disk.space",
-                    "1 for the current disk state, otherwise 0: NORMAL, LOW (leaders reject writes) or " + "EXHAUSTED (followers also stop appending).",
+                    "1 for the current disk state, otherwise 0: NORMAL, LOW (leaders reject writes) or "
+                            + "EXHAUSTED (followers also stop appending).",
                     Tags.of("state", space.name()),
                     () -> sources.disk().space() == space ? 1 : 0);
         }

@@ -39,9 +39,7 @@ public final class BrokerMetrics implements AutoCloseable {
         this.requests = new RequestMeters(registry, topics);
         this.replicas = new ReplicaMeters(registry);
         this.journalFsyncs = fsyncTimer(
-                registry,
-                "millrace.hard.state.fsync",
-                "Time to fsync one batch of Raft terms and votes (LevelDB).");
+                registry, "millrace.hard.state.fsync", "Time to fsync one batch of Raft terms and votes (LevelDB).");
         new JvmMemoryMetrics().bindTo(registry);
         gc.bindTo(registry);
         new JvmThreadMetrics().bindTo(registry);

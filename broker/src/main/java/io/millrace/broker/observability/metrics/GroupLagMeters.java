@@ -24,8 +24,8 @@ final class GroupLagMeters {
     GroupLagMeters(MeterRegistry registry, int seriesMax) {
         this.seriesMax = seriesMax;
         this.lags = MultiGauge.builder("millrace.group.lag.records")
-                .description(
-                        "Records after a group's committed offsets in a topic. Reported by the group's " + "coordinator and refreshed by scrapes, at most every 5 seconds.")
+                .description("Records after a group's committed offsets in a topic. Reported by the group's "
+                        + "coordinator and refreshed by scrapes, at most every 5 seconds.")
                 .register(registry);
     }
 
@@ -33,7 +33,8 @@ final class GroupLagMeters {
         withOwnSeries.retainAll(now.keySet());
         Map<GroupTopic, Long> rows = new TreeMap<>();
         now.forEach((key, lag) -> {
-            boolean hasOwnSeries = withOwnSeries.contains(key) || (withOwnSeries.size() < seriesMax && withOwnSeries.add(key));
+            boolean hasOwnSeries =
+                    withOwnSeries.contains(key) || (withOwnSeries.size() < seriesMax && withOwnSeries.add(key));
             rows.merge(hasOwnSeries ? key : OTHER, lag, Long::sum);
         });
         lags.register(

@@ -4,8 +4,8 @@ import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
-import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.routing.ReplicaId;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -36,10 +36,19 @@ public final class ReplicaMeters implements ReplicaMetrics {
         counter(
                 registry,
                 "millrace.proposed.requests",
-                "Produce requests in the proposals made by leaders on this broker. Divide by " + "millrace_proposals_total for the requests per proposal.",
+                "Produce requests in the proposals made by leaders on this broker. Divide by "
+                        + "millrace_proposals_total for the requests per proposal.",
                 proposedRequests);
-        counter(registry, "millrace.proposed.records", "Records in the proposals made by leaders on this broker.", proposedRecords);
-        counter(registry, "millrace.proposed.bytes", "Bytes in the proposals made by leaders on this broker.", proposedBytes);
+        counter(
+                registry,
+                "millrace.proposed.records",
+                "Records in the proposals made by leaders on this broker.",
+                proposedRecords);
+        counter(
+                registry,
+                "millrace.proposed.bytes",
+                "Bytes in the proposals made by leaders on this broker.",
+                proposedBytes);
         counter(
                 registry,
                 "millrace.replication.sent.bytes",
@@ -51,13 +60,13 @@ public final class ReplicaMeters implements ReplicaMetrics {
                 "Bytes sent to non-voting replicas that are catching up after a reassignment or rebuild.",
                 catchUpBytes);
         FunctionCounter.builder("millrace.catch.up.throttled.seconds", throttledMillis, adder -> adder.sum() / 1_000.0)
-                .description("Time that catch-up traffic was delayed by millrace.reassignment.throttle, summed over " + "replicas.")
+                .description("Time that catch-up traffic was delayed by millrace.reassignment.throttle, summed over "
+                        + "replicas.")
                 .register(registry);
         counter(registry, "millrace.elections.started", "Elections started by replicas on this broker.", campaigns);
         counter(registry, "millrace.elections.won", "Elections won by replicas on this broker.", elections);
         Gauge.builder("millrace.partition.queue.bytes", queuedBytes::sum)
-                .description(
-                        "Bytes of records that leaders on this broker have accepted but not yet committed.")
+                .description("Bytes of records that leaders on this broker have accepted but not yet committed.")
                 .register(registry);
         Gauge.builder("millrace.replicas.quiesced", asleep::size)
                 .description("Replicas on this broker that are quiesced because their partitions are idle.")
@@ -65,7 +74,8 @@ public final class ReplicaMeters implements ReplicaMetrics {
         this.commits = BrokerMetrics.timer(
                 registry,
                 "millrace.commit",
-                "Time from proposing an entry on this broker to committing it, as defined by the topic's " + "flush.policy.",
+                "Time from proposing an entry on this broker to committing it, as defined by the topic's "
+                        + "flush.policy.",
                 0.5,
                 1,
                 2.5,

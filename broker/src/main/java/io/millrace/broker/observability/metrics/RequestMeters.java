@@ -3,8 +3,8 @@ package io.millrace.broker.observability.metrics;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Timer;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestListener;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
@@ -48,7 +48,9 @@ public final class RequestMeters implements RequestListener {
             counters.produceRequests.increment();
             counters.produceRecords.add(produced.recordCount());
             counters.produceBytes.add(
-                    request instanceof PartitionRequest.Produce typed ? typed.batches().sizeBytes() : 0);
+                    request instanceof PartitionRequest.Produce typed
+                            ? typed.batches().sizeBytes()
+                            : 0);
             produce.record(nanos, TimeUnit.NANOSECONDS);
         } else if (reply instanceof PartitionReply.Fetched fetched && request instanceof PartitionRequest.Fetch typed) {
             TopicMeters.Counters counters = topics.of(target.topic());
@@ -72,8 +74,7 @@ public final class RequestMeters implements RequestListener {
     private LongAdder registerErrorCounter(String reason) {
         LongAdder adder = new LongAdder();
         FunctionCounter.builder("millrace.request.errors", adder, LongAdder::sum)
-                .description(
-                        "Requests and parts of requests that failed, by the reason returned to the client.")
+                .description("Requests and parts of requests that failed, by the reason returned to the client.")
                 .tag("reason", reason)
                 .register(registry);
         return adder;

@@ -99,11 +99,7 @@ final class TopicMeters {
                         "millrace.fetch.requests",
                         "Partition fetches completed through this broker, including empty ones.",
                         counters.fetchRequests),
-                counter(
-                        topic,
-                        "millrace.fetch.records",
-                        "Records fetched through this broker.",
-                        counters.fetchRecords),
+                counter(topic, "millrace.fetch.records", "Records fetched through this broker.", counters.fetchRecords),
                 counter(
                         topic,
                         "millrace.fetch.bytes",

@@ -1,7 +1,5 @@
 package io.millrace.broker.cluster.controller;
 
-import io.millrace.broker.api.ApiException;
-import io.millrace.broker.api.ApiError;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,6 +7,8 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.ManualTime;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.ApiException;
 import io.millrace.controller.api.ControllerCommand;
 import io.millrace.controller.api.ControllerReply;
 import java.time.Duration;
@@ -95,8 +95,8 @@ class ControllerClientTest {
         assertThatThrownBy(deleted::join)
                 .hasRootCauseInstanceOf(ApiException.class)
                 .rootCause()
-                .isInstanceOfSatisfying(ApiException.class, e -> assertThat(e.error())
-                        .isInstanceOf(ApiError.OutcomeUnknown.class));
+                .isInstanceOfSatisfying(
+                        ApiException.class, e -> assertThat(e.error()).isInstanceOf(ApiError.OutcomeUnknown.class));
     }
 
     @Test

@@ -1,10 +1,10 @@
 package io.millrace.broker.cluster.controller;
 
-import io.millrace.broker.api.ApiException;
-import io.millrace.broker.api.ApiError;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.ApiException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

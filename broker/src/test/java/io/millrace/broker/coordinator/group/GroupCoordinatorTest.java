@@ -10,24 +10,24 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import com.typesafe.config.ConfigFactory;
+import io.millrace.broker.CaughtUpView;
 import io.millrace.broker.api.ApiError;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
-import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
-import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.GroupReply;
+import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
+import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.routing.PartitionKey;
-import io.millrace.broker.CaughtUpView;
-import io.millrace.controller.quorum.MetadataView;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.quorum.MetadataView;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.protocol.record.RecordBatches;
 import java.time.Duration;
 import java.util.Collections;
@@ -132,7 +132,8 @@ class GroupCoordinatorTest {
                 "standalone",
                 "",
                 0,
-                List.of(new GroupCommand.PartitionOffset(new PartitionKey(7, 0), "t", new OffsetAndMetadata(offset, ""))),
+                List.of(new GroupCommand.PartitionOffset(
+                        new PartitionKey(7, 0), "t", new OffsetAndMetadata(offset, ""))),
                 false);
     }
 
@@ -168,8 +169,10 @@ class GroupCoordinatorTest {
 
         commit(write, 0);
 
-        assertThat(expectResponse(joinRequest, GroupReply.Assigned.class).assignment()).hasSize(2);
-        assertThat(expectResponse(describeRequest, GroupReply.Described.class).members()).containsKey("a");
+        assertThat(expectResponse(joinRequest, GroupReply.Assigned.class).assignment())
+                .hasSize(2);
+        assertThat(expectResponse(describeRequest, GroupReply.Described.class).members())
+                .containsKey("a");
         assertThat(ready).hasValue(1);
     }
 
@@ -224,8 +227,9 @@ class GroupCoordinatorTest {
         startEmpty();
         for (int group = 0; group < 20; group++) {
             GroupCommand.Heartbeat joinRequest = (GroupCommand.Heartbeat) joining("a");
-            long request =
-                    send(new GroupCommand.Heartbeat("group-" + group, "a", 0, joinRequest.membership(), joinRequest.owned()), 0);
+            long request = send(
+                    new GroupCommand.Heartbeat("group-" + group, "a", 0, joinRequest.membership(), joinRequest.owned()),
+                    0);
             commit(expectWrite(), group);
             expectResponse(request, GroupReply.Assigned.class);
         }
@@ -330,7 +334,8 @@ class GroupCoordinatorTest {
         commit(expectWrite(), 3);
 
         long query = send(heartbeat("a", a), 0);
-        assertThat(expectResponse(query, GroupReply.Rejected.class).failure()).isEqualTo(new ApiError.UnknownMember(GROUP, "a"));
+        assertThat(expectResponse(query, GroupReply.Rejected.class).failure())
+                .isEqualTo(new ApiError.UnknownMember(GROUP, "a"));
     }
 
     @Test

@@ -11,13 +11,16 @@ import org.junit.jupiter.api.Test;
 
 /** Pins the JSON type ids that brokers exchange. Ids may be added, but never changed. */
 class GroupJsonTest {
-    private static final String COMMAND_IDS = """
+    private static final String COMMAND_IDS =
+            """
             commit delete describe fetch-offsets heartbeat leave list-groups
             """;
-    private static final String REPLY_IDS = """
+    private static final String REPLY_IDS =
+            """
             assigned described done listed offsets offsets-committed rejected
             """;
-    private static final String ERROR_IDS = """
+    private static final String ERROR_IDS =
+            """
             broker-not-ready compression-not-allowed controller-unavailable coordinator-unavailable corrupt-batch
             disk-full duplicate-too-old empty-batch fenced-member-epoch group-full group-not-empty
             inconsistent-cluster-id instance-id-in-use internal-error invalid-partitions invalid-record

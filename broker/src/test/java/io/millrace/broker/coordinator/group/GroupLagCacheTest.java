@@ -2,9 +2,9 @@ package io.millrace.broker.coordinator.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.coordinator.group.GroupLagCache.GroupTopic;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient.ConsumedPartition;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient.OffsetRange;
+import io.millrace.broker.coordinator.group.GroupLagCache.GroupTopic;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
@@ -39,7 +39,8 @@ class GroupLagCacheTest {
         return of(topic, number, Optional.of(committed), Optional.of(new OffsetRange(0, end)));
     }
 
-    private static ConsumedPartition of(String topic, int number, Optional<Long> committed, Optional<OffsetRange> range) {
+    private static ConsumedPartition of(
+            String topic, int number, Optional<Long> committed, Optional<OffsetRange> range) {
         return new ConsumedPartition(
                 new PartitionKey(7, number),
                 topic,

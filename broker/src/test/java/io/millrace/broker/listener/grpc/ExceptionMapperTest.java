@@ -26,8 +26,9 @@ class ExceptionMapperTest {
 
     private static Status.Code statusOf(Throwable thrown) {
         try {
-            Function<Throwable, akka.grpc.Trailers> handler =
-                    new ExceptionMapper(reason -> {}).handler().apply(KIT.system().classicSystem());
+            Function<Throwable, akka.grpc.Trailers> handler = new ExceptionMapper(reason -> {})
+                    .handler()
+                    .apply(KIT.system().classicSystem());
             return handler.apply(thrown).getStatus().getCode();
         } catch (Exception e) {
             throw new AssertionError(e);
@@ -39,7 +40,8 @@ class ExceptionMapperTest {
         LoggingTestKit.empty().withLogLevel(Level.ERROR).withOccurrences(0).expect(KIT.system(), () -> {
             assertThat(statusOf(new PeerClosedStreamException(7, "CANCEL", 8))).isEqualTo(Status.Code.CANCELLED);
             assertThat(statusOf(new StreamTcpException("Connection reset"))).isEqualTo(Status.Code.CANCELLED);
-            new ExceptionMapper(reason -> fail("a cancellation must not be counted")).toApiError(new CancellationException());
+            new ExceptionMapper(reason -> fail("a cancellation must not be counted"))
+                    .toApiError(new CancellationException());
             return null;
         });
     }

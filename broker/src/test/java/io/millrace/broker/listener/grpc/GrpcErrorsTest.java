@@ -330,7 +330,12 @@ class GrpcErrorsTest {
                         false,
                         "group",
                         "limit"),
-                row(new ApiError.InternalServerError("a1"), Code.INTERNAL, ErrorReason.INTERNAL_ERROR, false, "incident"));
+                row(
+                        new ApiError.InternalServerError("a1"),
+                        Code.INTERNAL,
+                        ErrorReason.INTERNAL_ERROR,
+                        false,
+                        "incident"));
     }
 
     @ParameterizedTest

@@ -31,7 +31,8 @@ class MultiPartitionFetchTest {
 
     private MultiPartitionFetch fetch(int partitions, int minBytes, boolean mayWait) {
         List<MultiPartitionFetch.FetchSpec> requests = IntStream.range(0, partitions)
-                .mapToObj(p -> new MultiPartitionFetch.FetchSpec("orders", p, 0, 100, new PartitionTarget("orders", 7, p), null))
+                .mapToObj(p -> new MultiPartitionFetch.FetchSpec(
+                        "orders", p, 0, 100, new PartitionTarget("orders", 7, p), null))
                 .toList();
         return new MultiPartitionFetch(
                 requests,
@@ -40,7 +41,8 @@ class MultiPartitionFetchTest {
                 (target, offset, maxBytes, atLeast, waits) -> {
                     SentFetch sent = new SentFetch(target.partition(), atLeast, waits, new CompletableFuture<>());
                     sentFetches.add(sent);
-                    return new MultiPartitionFetch.PendingFetch(sent.response(), () -> cancelled.add(target.partition()));
+                    return new MultiPartitionFetch.PendingFetch(
+                            sent.response(), () -> cancelled.add(target.partition()));
                 },
                 thrown -> ((ApiException) thrown).error());
     }

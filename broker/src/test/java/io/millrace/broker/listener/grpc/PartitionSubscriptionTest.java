@@ -14,8 +14,8 @@ import io.millrace.broker.routing.LeaderDirectory;
 import io.millrace.broker.routing.LeaderView;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionTarget;
-import io.millrace.broker.routing.RequestRouter;
 import io.millrace.broker.routing.RequestListener;
+import io.millrace.broker.routing.RequestRouter;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.model.Payload;
@@ -79,7 +79,11 @@ class PartitionSubscriptionTest {
     private final FetchApi fetchApi = new FetchApi(
             topics(),
             new PartitionGateway(
-                    List.of(router), PartitionSubscriptionTest::nowMillis, () -> Long.MAX_VALUE, () -> 100, RequestListener.NONE),
+                    List.of(router),
+                    PartitionSubscriptionTest::nowMillis,
+                    () -> Long.MAX_VALUE,
+                    () -> 100,
+                    RequestListener.NONE),
             new LeaderHints(new LeaderView(), 1),
             new RequestTimeouts(
                     SettingsLoader.load(Optional.empty(), Map.of(), Map.of("millrace.client.request-timeout", "100 ms"))

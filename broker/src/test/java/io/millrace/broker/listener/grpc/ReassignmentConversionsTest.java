@@ -13,8 +13,8 @@ import io.millrace.controller.metadata.ReassignmentCause;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.controller.placement.ReplicaBalancer.Share;
 import io.millrace.protocol.v1.BrokerState;
-import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.Reassignment;
+import io.millrace.protocol.v1.ReassignmentPlan;
 import io.millrace.protocol.v1.ReplicaLoad;
 import java.util.List;
 import java.util.Map;
@@ -39,10 +39,11 @@ class ReassignmentConversionsTest {
                                         "orders", TOPIC, 0, List.of(1, 3), ReassignmentCause.REQUESTED))))
                 .next();
 
-        assertThat(ReassignmentConversions.reassignments(moving, new LeaderView()).getReassignmentsList())
+        assertThat(ReassignmentConversions.reassignments(moving, new LeaderView())
+                        .getReassignmentsList())
                 .extracting(Reassignment::getBlockedReason)
-                .containsExactly(
-                        "orders-0 has no leader: it cannot be reassigned until a majority of its replicas," + " on brokers [1, 2], elects one");
+                .containsExactly("orders-0 has no leader: it cannot be reassigned until a majority of its replicas,"
+                        + " on brokers [1, 2], elects one");
     }
 
     @Test
@@ -88,7 +89,8 @@ class ReassignmentConversionsTest {
                         tuple(false, ""),
                         tuple(
                                 true,
-                                "orders-0 has no leader: it cannot be reassigned until a majority of its replicas," + " on brokers [1, 2], elects one"),
+                                "orders-0 has no leader: it cannot be reassigned until a majority of its replicas,"
+                                        + " on brokers [1, 2], elects one"),
                         tuple(false, ""));
     }
 

@@ -103,7 +103,8 @@ class ResponseMemoryPoolTest {
                     .toList();
             List<ResponseMemoryPool.Reservation> reservations = new ArrayList<>();
             for (int step = 0; step < 2_000; step++) {
-                ResponseMemoryPool.Reservation reservation = accounts.get(random.nextInt(5)).newReservation();
+                ResponseMemoryPool.Reservation reservation =
+                        accounts.get(random.nextInt(5)).newReservation();
                 reservations.add(reservation);
                 try {
                     reservation.reserve(1 + random.nextInt(MIB));

@@ -7,10 +7,10 @@ import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.millrace.broker.api.ApiError;
 import io.millrace.broker.api.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
-import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.PartitionRequest;
-import io.millrace.broker.routing.RequestRouter;
+import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.broker.routing.RequestListener;
+import io.millrace.broker.routing.RequestRouter;
 import io.millrace.partition.raft.model.Payload;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -29,7 +29,9 @@ class WriteContextTest {
 
     private static void send(WriteContext writes, int bytes) {
         var unused = writes.send(
-                new PartitionTarget("orders", 7, 0), new PartitionRequest.Produce(Payload.wrap(new byte[bytes]), 1), 1_000);
+                new PartitionTarget("orders", 7, 0),
+                new PartitionRequest.Produce(Payload.wrap(new byte[bytes]), 1),
+                1_000);
     }
 
     @Test

@@ -23,7 +23,8 @@ class ClusterEndpointsTest {
 
     @Test
     void allReassignmentsAreCountedAndOnlyFirstAreListed() {
-        ClusterEndpoints.ActiveReassignments shown = ClusterEndpoints.ActiveReassignments.of(Collections.nCopies(101, REASSIGNMENT));
+        ClusterEndpoints.ActiveReassignments shown =
+                ClusterEndpoints.ActiveReassignments.of(Collections.nCopies(101, REASSIGNMENT));
 
         assertThat(shown.count()).isEqualTo(101);
         assertThat(shown.moves()).hasSize(100).containsOnly(REASSIGNMENT);
@@ -43,15 +44,16 @@ class ClusterEndpointsTest {
                 "even enough",
                 "even enough",
                 List.of(new ControllerReply.Decision(now, 3, "drain broker 2", "1 move")));
-        ClusterEndpoints.ControllerPage page =
-                new ClusterEndpoints.ControllerPage(3, OptionalInt.of(1), ClusterEndpoints.ActiveReassignments.of(List.of(REASSIGNMENT)), controller);
+        ClusterEndpoints.ControllerPage page = new ClusterEndpoints.ControllerPage(
+                3, OptionalInt.of(1), ClusterEndpoints.ActiveReassignments.of(List.of(REASSIGNMENT)), controller);
 
         HttpEntity.Strict entity = (HttpEntity.Strict) Json.ok(page).entity();
         new OpenApi(specification()).checkSchema("Controller", entity.getData().utf8String());
     }
 
     private static String specification() throws Exception {
-        try (InputStream in = Objects.requireNonNull(ClusterEndpoints.class.getResourceAsStream("/io/millrace/broker/listener/http/openapi.yaml"))) {
+        try (InputStream in = Objects.requireNonNull(
+                ClusterEndpoints.class.getResourceAsStream("/io/millrace/broker/listener/http/openapi.yaml"))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
     }

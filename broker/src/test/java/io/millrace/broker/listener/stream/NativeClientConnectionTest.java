@@ -73,7 +73,7 @@ class NativeClientConnectionTest {
     private long nowMillis = 1_000_000_000;
 
     NativeClientConnectionTest() throws IOException {
-        loop = new EventLoop( EventLoop.Tick.NONE, error -> {});
+        loop = new EventLoop(EventLoop.Tick.NONE, error -> {});
         try (ServerSocketChannel server = ServerSocketChannel.open()) {
             server.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             client = SocketChannel.open(server.getLocalAddress());

@@ -3,10 +3,10 @@ package io.millrace.broker.observability.health;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.broker.config.DiskReserve;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.storage.DiskReport;
 import io.millrace.controller.metadata.BrokerRegistration;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.DynamicSettings;
@@ -14,10 +14,10 @@ import io.millrace.controller.metadata.Endpoint;
 import io.millrace.controller.metadata.MetadataQuorum;
 import io.millrace.controller.metadata.TopicMetadata;
 import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionStatus;
 import io.millrace.partition.replica.api.ProposalCounters;
-import io.millrace.partition.raft.routing.ReplicaId;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -64,7 +64,8 @@ class HealthCheckTest {
     }
 
     private static PartitionStatus.Peer peer(int broker, boolean voter, long matchIndex, long responseWaitMillis) {
-        return new PartitionStatus.Peer(broker, voter, matchIndex, 100 - matchIndex, false, 3_600_000L, responseWaitMillis);
+        return new PartitionStatus.Peer(
+                broker, voter, matchIndex, 100 - matchIndex, false, 3_600_000L, responseWaitMillis);
     }
 
     private static PartitionStatus leading(PartitionStatus.Peer... peers) {
@@ -199,7 +200,9 @@ class HealthCheckTest {
     @Test
     void leaderlessPartitionIsCountedByFirstReachableReplica() {
         leaders.remove(new PartitionKey(TOPIC, 1)); // on brokers 2, 3 and 1
-        assertThat(check().statistics().underReplicated()).as("broker 2 counts it").isZero();
+        assertThat(check().statistics().underReplicated())
+                .as("broker 2 counts it")
+                .isZero();
         leaders.remove(LED_KEY);
         statuses.remove(LED);
         assertThat(check().statistics().underReplicated()).as("orders-0").isEqualTo(1);
@@ -253,9 +256,7 @@ class HealthCheckTest {
         assertThat(check().findings())
                 .as("the replica has no leader to catch up from")
                 .containsExactly(new Finding(
-                        Problem.REBUILDING_REPLICA,
-                        "orders-1 on broker 1",
-                        "it cannot vote yet and has no leader"));
+                        Problem.REBUILDING_REPLICA, "orders-1 on broker 1", "it cannot vote yet and has no leader"));
         statuses.put(FOLLOWED, Optional.empty());
         assertThat(findings()).containsExactly("RECOVERING_REPLICA orders-1 on broker 1");
     }
@@ -277,9 +278,7 @@ class HealthCheckTest {
         files = new FileDescriptors(801, 1_000);
         assertThat(check().findings())
                 .containsExactly(new Finding(
-                        Problem.FILE_DESCRIPTORS_LOW,
-                        "broker 1",
-                        "801 of 1000 file descriptors are in use"));
+                        Problem.FILE_DESCRIPTORS_LOW, "broker 1", "801 of 1000 file descriptors are in use"));
         files = FileDescriptors.UNKNOWN;
         assertThat(findings()).isEmpty();
         files = new FileDescriptors(5_000, Long.MAX_VALUE);
@@ -311,8 +310,8 @@ class HealthCheckTest {
     @Test
     void lowFileLimitProducesStartupAdvice() {
         assertThat(new FileDescriptors(300, 20_000).adviceAtStart())
-                .contains(
-                        "The open file limit (ulimit -n) is 20,000, which is enough for about 6,666 replicas." + " At least 65,536 is recommended");
+                .contains("The open file limit (ulimit -n) is 20,000, which is enough for about 6,666 replicas."
+                        + " At least 65,536 is recommended");
         assertThat(new FileDescriptors(300, 65_536).adviceAtStart()).isEmpty();
         assertThat(FileDescriptors.UNKNOWN.adviceAtStart()).isEmpty();
         FileDescriptors own = FileDescriptors.ofProcess();
@@ -335,7 +334,8 @@ class HealthCheckTest {
         Instant first = Instant.ofEpochSecond(100);
         Instant second = Instant.ofEpochSecond(200);
 
-        assertThat(history.report(1, first, List.of(), HealthStatistics.NONE).status()).isEqualTo(HealthReport.Status.OK);
+        assertThat(history.report(1, first, List.of(), HealthStatistics.NONE).status())
+                .isEqualTo(HealthReport.Status.OK);
         assertThat(history.report(1, first, List.of(low), HealthStatistics.NONE).status())
                 .isEqualTo(HealthReport.Status.WARNING);
         HealthReport report = history.report(

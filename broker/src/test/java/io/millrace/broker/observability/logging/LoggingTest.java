@@ -109,7 +109,8 @@ class LoggingTest {
         for (int day = 1; day <= 20; day++) {
             Files.createFile(directory.resolve("broker.log." + today.minusDays(day) + ".0"));
         }
-        var policy = (SizeAndTimeBasedRollingPolicy<?>) rolling(LARGE_LIMIT, LARGE_LIMIT).getRollingPolicy();
+        var policy = (SizeAndTimeBasedRollingPolicy<?>)
+                rolling(LARGE_LIMIT, LARGE_LIMIT).getRollingPolicy();
         logger.info("today");
         policy.getTimeBasedFileNamingAndTriggeringPolicy()
                 .setCurrentTime(today.plusDays(1)

@@ -7,9 +7,9 @@ import io.millrace.client.admin.BrokerListing;
 import io.millrace.client.admin.ClusterDescription;
 import io.millrace.client.admin.GroupDescription;
 import io.millrace.client.admin.LeaderRebalancePlan;
-import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.QuorumDescription;
+import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.HostPort;
@@ -119,7 +119,12 @@ final class AdminResponses {
     }
 
     private static BrokerConfig.Setting setting(BrokerSetting setting) {
-        return new BrokerConfig.Setting(setting.getKey(), setting.getValue(), setting.getOrigin().name(), setting.getLocation(), setting.getLive());
+        return new BrokerConfig.Setting(
+                setting.getKey(),
+                setting.getValue(),
+                setting.getOrigin().name(),
+                setting.getLocation(),
+                setting.getLive());
     }
 
     static BrokerHealth health(GetHealthResponse response) {
@@ -183,20 +188,26 @@ final class AdminResponses {
                                 move.getTopic(), move.getPartition(), move.getFrom(), move.getTo(), move.getReason()))
                         .toList(),
                 response.getBrokersList().stream()
-                        .map(share -> new LeaderRebalancePlan.LeaderLoad(share.getBrokerId(), share.getBefore(), share.getAfter()))
+                        .map(share -> new LeaderRebalancePlan.LeaderLoad(
+                                share.getBrokerId(), share.getBefore(), share.getAfter()))
                         .toList());
     }
 
     static ReplicaRebalancePlan replicaPlan(RebalanceReplicasResponse response) {
         return new ReplicaRebalancePlan(
-                response.getMovesList().stream().map(AdminResponses::plannedReassignment).toList(),
-                response.getBrokersList().stream().map(AdminResponses::brokerLoad).toList(),
+                response.getMovesList().stream()
+                        .map(AdminResponses::plannedReassignment)
+                        .toList(),
+                response.getBrokersList().stream()
+                        .map(AdminResponses::brokerLoad)
+                        .toList(),
                 response.getRecommended(),
                 response.getInProgress());
     }
 
     private static ReplicaRebalancePlan.BrokerLoad brokerLoad(ReplicaLoad load) {
-        return new ReplicaRebalancePlan.BrokerLoad(load.getBrokerId(), replicaLoad(load.getBefore()), replicaLoad(load.getAfter()));
+        return new ReplicaRebalancePlan.BrokerLoad(
+                load.getBrokerId(), replicaLoad(load.getBefore()), replicaLoad(load.getAfter()));
     }
 
     private static ReplicaRebalancePlan.Load replicaLoad(ReplicaLoad.Totals load) {
@@ -210,7 +221,9 @@ final class AdminResponses {
 
     static ReassignmentPlan reassignmentPlan(io.millrace.protocol.v1.ReassignmentPlan plan) {
         return new ReassignmentPlan(
-                plan.getMovesList().stream().map(AdminResponses::plannedReassignment).toList(),
+                plan.getMovesList().stream()
+                        .map(AdminResponses::plannedReassignment)
+                        .toList(),
                 plan.getBrokersList().stream().map(AdminResponses::brokerLoad).toList(),
                 plan.getWarningsList());
     }

@@ -9,21 +9,21 @@ import io.millrace.client.admin.ClusterDescription;
 import io.millrace.client.admin.GroupDescription;
 import io.millrace.client.admin.GroupListing;
 import io.millrace.client.admin.LeaderRebalancePlan;
-import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.NewTopic;
 import io.millrace.client.admin.OffsetReset;
 import io.millrace.client.admin.PartitionReassignment;
 import io.millrace.client.admin.QuorumDescription;
+import io.millrace.client.admin.ReassignmentPlan;
 import io.millrace.client.admin.ReplicaRebalancePlan;
 import io.millrace.client.admin.TopicChange;
 import io.millrace.client.admin.TopicDescription;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.AdminServiceGrpc;
@@ -183,7 +183,8 @@ public final class DefaultAdmin implements Admin {
     }
 
     private ReplicaRebalancePlan rebalanceReplicas(RebalanceReplicasRequest request) {
-        return AdminResponses.replicaPlan(Futures.await(change(AdminServiceGrpc.getRebalanceReplicasMethod(), request)));
+        return AdminResponses.replicaPlan(
+                Futures.await(change(AdminServiceGrpc.getRebalanceReplicasMethod(), request)));
     }
 
     @Override
@@ -225,7 +226,8 @@ public final class DefaultAdmin implements Admin {
                 .setBrokerId(broker)
                 .setDryRun(dryRun)
                 .build();
-        return AdminResponses.reassignmentPlan(Futures.await(change(AdminServiceGrpc.getDrainBrokerMethod(), request, true)));
+        return AdminResponses.reassignmentPlan(
+                Futures.await(change(AdminServiceGrpc.getDrainBrokerMethod(), request, true)));
     }
 
     @Override
@@ -301,7 +303,8 @@ public final class DefaultAdmin implements Admin {
                 .setTopic(partition.topic())
                 .setPartition(partition.partition())
                 .addAllBrokers(brokers)));
-        return AdminResponses.reassignmentPlan(Futures.await(change(AdminServiceGrpc.getReassignPartitionsMethod(), request.build())));
+        return AdminResponses.reassignmentPlan(
+                Futures.await(change(AdminServiceGrpc.getReassignPartitionsMethod(), request.build())));
     }
 
     @Override
@@ -311,7 +314,8 @@ public final class DefaultAdmin implements Admin {
                 .setDryRun(dryRun)
                 .setReplace(replace)
                 .build();
-        return AdminResponses.reassignmentPlan(Futures.await(change(AdminServiceGrpc.getReassignPartitionsMethod(), request)));
+        return AdminResponses.reassignmentPlan(
+                Futures.await(change(AdminServiceGrpc.getReassignPartitionsMethod(), request)));
     }
 
     @Override
@@ -329,8 +333,8 @@ public final class DefaultAdmin implements Admin {
         return Futures.await(calls.read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance()))
                 .getGroupsList()
                 .stream()
-                .map(group ->
-                        new GroupListing(group.getGroup(), AdminResponses.stateName(group.getState()), group.getMembers()))
+                .map(group -> new GroupListing(
+                        group.getGroup(), AdminResponses.stateName(group.getState()), group.getMembers()))
                 .toList();
     }
 
@@ -401,7 +405,12 @@ public final class DefaultAdmin implements Admin {
      */
     private <Q, S> CompletableFuture<S> change(MethodDescriptor<Q, S> method, Q request, boolean repeatable) {
         return calls.call(new RetryingCaller.Request<>(
-                        method, request, RetryingCaller.Route.AnyBroker.ANY, repeatable, settings.timeout(), settings.timeout()))
+                        method,
+                        request,
+                        RetryingCaller.Route.AnyBroker.ANY,
+                        repeatable,
+                        settings.timeout(),
+                        settings.timeout()))
                 .thenApply(Reply::message);
     }
 }

@@ -77,7 +77,12 @@ final class ConsumerCoordinator {
     private volatile boolean committing;
     private long lastAutoCommitNanos;
 
-    ConsumerCoordinator(GroupMember member, OffsetResetStrategy reset, HandledOffsetTracker handled, Timers timers, Partitions partitions) {
+    ConsumerCoordinator(
+            GroupMember member,
+            OffsetResetStrategy reset,
+            HandledOffsetTracker handled,
+            Timers timers,
+            Partitions partitions) {
         this.member = member;
         this.reset = reset;
         this.handled = handled;
@@ -195,7 +200,9 @@ final class ConsumerCoordinator {
     }
 
     private static Set<TopicPartition> topicPartitions(Set<GroupMembership.TopicIdPartition> partitions) {
-        return partitions.stream().map(GroupMembership.TopicIdPartition::partition).collect(Collectors.toSet());
+        return partitions.stream()
+                .map(GroupMembership.TopicIdPartition::partition)
+                .collect(Collectors.toSet());
     }
 
     private void onLost(Set<TopicPartition> lost) {

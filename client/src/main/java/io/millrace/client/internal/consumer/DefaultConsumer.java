@@ -12,10 +12,10 @@ import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.consumer.RecordHandler;
 import io.millrace.client.consumer.WorkerSettings;
-import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.TopicPartition;
@@ -116,7 +116,8 @@ public final class DefaultConsumer implements Consumer {
     public synchronized void assign(Collection<TopicPartition> partitions) {
         checkOpen();
         if (group != null && group.isSubscribed()) {
-            throw new IllegalStateException("Cannot assign partitions to a subscribed consumer. Call unsubscribe() first");
+            throw new IllegalStateException(
+                    "Cannot assign partitions to a subscribed consumer. Call unsubscribe() first");
         }
         Set<TopicPartition> requested = new LinkedHashSet<>(partitions);
         Set<TopicPartition> dropped = new HashSet<>(assigned.snapshot());
@@ -127,7 +128,8 @@ public final class DefaultConsumer implements Consumer {
             group.drop(dropped);
         }
         for (TopicPartition partition : requested) {
-            assigned.addIfAbsent(partition, added -> newFeed(added, StartPosition.of(settings.autoOffsetReset()), false));
+            assigned.addIfAbsent(
+                    partition, added -> newFeed(added, StartPosition.of(settings.autoOffsetReset()), false));
         }
         signal.raise();
     }
@@ -343,8 +345,8 @@ public final class DefaultConsumer implements Consumer {
             if (calledByHandler && !handled.isInProgress(record)) {
                 return; // The partition was repositioned or removed after this record was dispatched.
             }
-            committed =
-                    requireGroup().commit(Map.of(record.topicPartition(), new OffsetAndMetadata(handled.committableOffset(record))));
+            committed = requireGroup()
+                    .commit(Map.of(record.topicPartition(), new OffsetAndMetadata(handled.committableOffset(record))));
         }
         Futures.await(committed);
     }

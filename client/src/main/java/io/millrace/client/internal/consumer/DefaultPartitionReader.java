@@ -4,10 +4,10 @@ import io.millrace.client.consumer.FetchOptions;
 import io.millrace.client.consumer.FetchedRecords;
 import io.millrace.client.consumer.OffsetRange;
 import io.millrace.client.consumer.PartitionReader;
-import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ConnectionPool;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.record.RecordCursor;
 import io.millrace.protocol.record.StoredRecord;
@@ -86,8 +86,9 @@ public final class DefaultPartitionReader implements PartitionReader {
                 .setReadFrom(options.followerRead() ? ReadFrom.ANY_REPLICA : ReadFrom.LEADER)
                 .setLinearizable(options.linearizable())
                 .build();
-        RetryingCaller.Route route =
-                options.followerRead() ? new RetryingCaller.Route.Replica(partition.topic(), partition.partition()) : leader();
+        RetryingCaller.Route route = options.followerRead()
+                ? new RetryingCaller.Route.Replica(partition.topic(), partition.partition())
+                : leader();
         return call(ConnectionPool::fetch, request, route, options.waitMax());
     }
 
@@ -117,6 +118,8 @@ public final class DefaultPartitionReader implements PartitionReader {
             records.add(record.toRecord());
         }
         return new FetchedRecords(
-                records, batches.endOffset(), new OffsetRange(response.getLogStartOffset(), response.getHighWatermark()));
+                records,
+                batches.endOffset(),
+                new OffsetRange(response.getLogStartOffset(), response.getHighWatermark()));
     }
 }

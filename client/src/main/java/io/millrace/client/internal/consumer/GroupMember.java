@@ -6,9 +6,9 @@ import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.consumer.RebalanceListener;
 import io.millrace.client.internal.consumer.GroupMembership.TopicIdPartition;
-import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.TopicPartition;
 import io.millrace.protocol.v1.HeartbeatRequest;
@@ -145,7 +145,8 @@ final class GroupMember {
         }
         return memberId.isEmpty()
                 ? CompletableFuture.completedFuture(true)
-                : joins.thenCompose(done -> requests.leave(memberId, !settings.instanceId().isEmpty()));
+                : joins.thenCompose(
+                        done -> requests.leave(memberId, !settings.instanceId().isEmpty()));
     }
 
     private void join() {
@@ -312,7 +313,8 @@ final class GroupMember {
             }
         }
         Futures.onComplete(
-                requests.heartbeat(request, longPoll, grace).whenComplete((response, thrown) -> finished.complete(true)),
+                requests.heartbeat(request, longPoll, grace)
+                        .whenComplete((response, thrown) -> finished.complete(true)),
                 response -> onHeartbeatResponse(
                         sequence, member, request.hasSubscription() ? subscription : null, response, sentNanos),
                 error -> onHeartbeatError(sequence, member, subscription, error));

@@ -60,7 +60,8 @@ final class GroupMembership {
      * and number is still active.
      */
     Set<TopicIdPartition> toActivate() {
-        Set<TopicPartition> names = active.stream().map(TopicIdPartition::partition).collect(Collectors.toSet());
+        Set<TopicPartition> names =
+                active.stream().map(TopicIdPartition::partition).collect(Collectors.toSet());
         return assignment.stream()
                 .filter(owned -> !names.contains(owned.partition()))
                 .collect(Collectors.toSet());
@@ -80,7 +81,8 @@ final class GroupMembership {
      * {@link #release}.
      */
     Set<TopicIdPartition> revoke(Set<TopicIdPartition> partitions) {
-        Set<TopicIdPartition> stillRevoking = partitions.stream().filter(revoking::contains).collect(Collectors.toSet());
+        Set<TopicIdPartition> stillRevoking =
+                partitions.stream().filter(revoking::contains).collect(Collectors.toSet());
         revoked.addAll(stillRevoking);
         return stillRevoking;
     }

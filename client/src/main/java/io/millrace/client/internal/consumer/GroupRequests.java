@@ -5,10 +5,10 @@ import io.millrace.client.common.MillraceException;
 import io.millrace.client.consumer.GroupSettings;
 import io.millrace.client.consumer.OffsetAndMetadata;
 import io.millrace.client.internal.consumer.GroupMembership.TopicIdPartition;
-import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.StatusTranslator;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.TopicPartition;
@@ -68,7 +68,11 @@ final class GroupRequests {
     private final RandomGenerator random;
 
     GroupRequests(
-            GroupSettings settings, ClientSettings clientSettings, RetryingCaller calls, Timers timers, RandomGenerator random) {
+            GroupSettings settings,
+            ClientSettings clientSettings,
+            RetryingCaller calls,
+            Timers timers,
+            RandomGenerator random) {
         this.settings = settings;
         this.clientSettings = clientSettings;
         this.calls = calls;
@@ -114,7 +118,11 @@ final class GroupRequests {
                         (connections, address, message, timeout) -> connections.call(
                                 address,
                                 GroupServiceGrpc.getHeartbeatMethod(),
-                                isRetry.getAndSet(true) ? message.toBuilder().setMaxWaitMillis(0).build() : message,
+                                isRetry.getAndSet(true)
+                                        ? message.toBuilder()
+                                                .setMaxWaitMillis(0)
+                                                .build()
+                                        : message,
                                 timeout),
                         request,
                         RetryingCaller.Route.AnyBroker.ANY,
@@ -128,14 +136,16 @@ final class GroupRequests {
         Set<TopicIdPartition> assignment = new HashSet<>();
         for (TopicPartitions topic : response.getAssignmentList()) {
             for (int partition : topic.getPartitionsList()) {
-                assignment.add(new TopicIdPartition(topic.getTopicId(), new TopicPartition(topic.getTopic(), partition)));
+                assignment.add(
+                        new TopicIdPartition(topic.getTopicId(), new TopicPartition(topic.getTopic(), partition)));
             }
         }
         return assignment;
     }
 
     /** Fetches the committed offsets of newly assigned partitions. A partition without a commit maps to empty. */
-    CompletableFuture<Map<TopicIdPartition, OptionalLong>> fetchStartOffsets(String memberId, long epoch, Set<TopicIdPartition> partitions) {
+    CompletableFuture<Map<TopicIdPartition, OptionalLong>> fetchStartOffsets(
+            String memberId, long epoch, Set<TopicIdPartition> partitions) {
         FetchOffsetsRequest request = FetchOffsetsRequest.newBuilder()
                 .setGroup(settings.groupId())
                 .setMemberId(memberId)
@@ -146,7 +156,9 @@ final class GroupRequests {
             Map<TopicIdPartition, OptionalLong> offsets = new HashMap<>();
             partitions.forEach(owned -> offsets.put(owned, OptionalLong.empty()));
             for (CommittedOffset offset : response.getOffsetsList()) {
-                offsets.replace(new TopicIdPartition(offset.getTopicId(), partitionOf(offset)), OptionalLong.of(offset.getOffset()));
+                offsets.replace(
+                        new TopicIdPartition(offset.getTopicId(), partitionOf(offset)),
+                        OptionalLong.of(offset.getOffset()));
             }
             return offsets;
         });
@@ -159,7 +171,9 @@ final class GroupRequests {
         }
         FetchOffsetsRequest request = FetchOffsetsRequest.newBuilder()
                 .setGroup(settings.groupId())
-                .addAllPartitions(byTopic(partitions.stream().map(partition -> new TopicIdPartition(0, partition)).toList()))
+                .addAllPartitions(byTopic(partitions.stream()
+                        .map(partition -> new TopicIdPartition(0, partition))
+                        .toList()))
                 .build();
         return call(GroupServiceGrpc.getFetchOffsetsMethod(), request).thenApply(response -> {
             Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
@@ -194,12 +208,14 @@ final class GroupRequests {
         if (!committer.memberId().isEmpty()) {
             template.setMemberId(committer.memberId()).setMemberEpoch(committer.epoch());
         }
-        long deadlineNanos = timers.nanoTime() + (retry ? clientSettings.timeout().toNanos() : 0);
+        long deadlineNanos =
+                timers.nanoTime() + (retry ? clientSettings.timeout().toNanos() : 0);
         List<CompletableFuture<Boolean>> results = new ArrayList<>();
         for (List<PartitionCommit> part : splitIntoRequests(commits)) {
             results.add(sendCommit(template.clone().addAllOffsets(part).build(), deadlineNanos, 1));
         }
-        return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new)).thenApply(all -> true);
+        return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+                .thenApply(all -> true);
     }
 
     private static List<List<PartitionCommit>> splitIntoRequests(List<PartitionCommit> offsets) {
@@ -230,7 +246,8 @@ final class GroupRequests {
             if (errors.isEmpty()) {
                 return CompletableFuture.completedFuture(true);
             }
-            Optional<MillraceException> permanent = errors.stream().filter(error -> !error.isRetriable()).findFirst();
+            Optional<MillraceException> permanent =
+                    errors.stream().filter(error -> !error.isRetriable()).findFirst();
             if (permanent.isPresent() || timers.nanoTime() >= deadlineNanos) {
                 return CompletableFuture.failedFuture(permanent.orElse(errors.get(0)));
             }
@@ -269,8 +286,9 @@ final class GroupRequests {
     }
 
     private static List<TopicPartitions> byTopic(Collection<TopicIdPartition> partitions) {
-        Map<TopicIdPartition, TopicPartitions.Builder> topics = new TreeMap<>(Comparator.<TopicIdPartition>comparingLong(TopicIdPartition::topicId)
-                .thenComparing(owned -> owned.partition().topic()));
+        Map<TopicIdPartition, TopicPartitions.Builder> topics =
+                new TreeMap<>(Comparator.<TopicIdPartition>comparingLong(TopicIdPartition::topicId)
+                        .thenComparing(owned -> owned.partition().topic()));
         for (TopicIdPartition owned : partitions) {
             topics.computeIfAbsent(owned, first -> TopicPartitions.newBuilder()
                             .setTopic(first.partition().topic())

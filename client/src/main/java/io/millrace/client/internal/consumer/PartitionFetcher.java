@@ -380,8 +380,8 @@ final class PartitionFetcher {
             if (requestGeneration != generation) {
                 return;
             }
-            boolean resets =
-                    error.errorCode() == ErrorCode.OFFSET_OUT_OF_RANGE && settings.autoOffsetReset() != OffsetResetStrategy.NONE;
+            boolean resets = error.errorCode() == ErrorCode.OFFSET_OUT_OF_RANGE
+                    && settings.autoOffsetReset() != OffsetResetStrategy.NONE;
             if (resets && buffered.isEmpty()) {
                 busy = false;
                 topicId = 0;

@@ -33,8 +33,9 @@ record TopicSubscription(List<String> topics, String pattern, RebalanceListener 
             return (ignoreCase ? "(?i)" : "") + Pattern.quote(pattern.pattern());
         }
         if (hasFlag(pattern, Pattern.COMMENTS)) {
-            throw new IllegalArgumentException("The pattern '" + pattern + "' has the flag COMMENTS, which the broker's "
-                    + "RE2 engine does not support. Remove the flag, the white space and the comments");
+            throw new IllegalArgumentException(
+                    "The pattern '" + pattern + "' has the flag COMMENTS, which the broker's "
+                            + "RE2 engine does not support. Remove the flag, the white space and the comments");
         }
         // Pattern.flags() may also report an inline flag, as in "a(?i)b". That one must not apply to the whole pattern.
         boolean isInline = ignoreCase && hasFlag(Pattern.compile(pattern.pattern()), Pattern.CASE_INSENSITIVE);

@@ -29,7 +29,11 @@ final class WorkerDispatcher {
     /** Null unless {@link #run} is in progress. */
     private volatile @Nullable WorkerPool activeWorkers;
 
-    WorkerDispatcher(AssignedPartitions partitions, HandledOffsetTracker handled, Signal signal, @Nullable ConsumerCoordinator group) {
+    WorkerDispatcher(
+            AssignedPartitions partitions,
+            HandledOffsetTracker handled,
+            Signal signal,
+            @Nullable ConsumerCoordinator group) {
         this.partitions = partitions;
         this.handled = handled;
         this.signal = signal;
@@ -87,8 +91,9 @@ final class WorkerDispatcher {
             }
             if (!dispatchedAny) {
                 throwFailure.run();
-                long waitNanos =
-                        group == null ? CHECK_INTERVAL_NANOS : Math.min(group.autoCommitIntervalNanos(), CHECK_INTERVAL_NANOS);
+                long waitNanos = group == null
+                        ? CHECK_INTERVAL_NANOS
+                        : Math.min(group.autoCommitIntervalNanos(), CHECK_INTERVAL_NANOS);
                 signal.await(seen, System.nanoTime() + waitNanos);
             }
             if (signal.takeWakeup()) {

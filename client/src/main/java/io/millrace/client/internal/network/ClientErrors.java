@@ -23,6 +23,11 @@ public final class ClientErrors {
 
     private static MillraceException copy(MillraceException error, String message, boolean outcomeUnknown) {
         return new MillraceException(
-                error.errorCode(), message, error.metadata(), outcomeUnknown, error.retryDelay().orElse(null), error);
+                error.errorCode(),
+                message,
+                error.metadata(),
+                outcomeUnknown,
+                error.retryDelay().orElse(null),
+                error);
     }
 }

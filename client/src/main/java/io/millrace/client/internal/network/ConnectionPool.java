@@ -53,7 +53,8 @@ public final class ConnectionPool implements AutoCloseable {
      * @param executor runs response callbacks, which may block
      * @param firstIndex an arbitrary starting point for the round-robin choice among brokers
      */
-    public ConnectionPool(Function<HostPort, ManagedChannel> channels, Executor executor, Timers timers, int firstIndex) {
+    public ConnectionPool(
+            Function<HostPort, ManagedChannel> channels, Executor executor, Timers timers, int firstIndex) {
         this.channels = channels;
         this.executor = executor;
         this.timers = timers;
@@ -67,7 +68,8 @@ public final class ConnectionPool implements AutoCloseable {
      * @param timeout the timeout of this attempt
      * @return the response, or a {@link MillraceException} that indicates whether the request was sent
      */
-    public <Q, S> CompletableFuture<S> call(HostPort address, MethodDescriptor<Q, S> method, Q request, Duration timeout) {
+    public <Q, S> CompletableFuture<S> call(
+            HostPort address, MethodDescriptor<Q, S> method, Q request, Duration timeout) {
         if (closed) {
             return CompletableFuture.failedFuture(RetryingCaller.closedError());
         }
@@ -130,7 +132,12 @@ public final class ConnectionPool implements AutoCloseable {
         }
         Connection connection = connectionTo(address);
         return slot.apply(connection)
-                .send(connection.channel, address, reached -> recordReachability(address, connection, reached), request, timeout);
+                .send(
+                        connection.channel,
+                        address,
+                        reached -> recordReachability(address, connection, reached),
+                        request,
+                        timeout);
     }
 
     Executor executor() {
@@ -154,7 +161,8 @@ public final class ConnectionPool implements AutoCloseable {
 
     /** Returns whether all of the given addresses have failed and no broker has ever responded. */
     boolean haveAllFailed(List<HostPort> addresses) {
-        return lastReachable == null && addresses.stream().allMatch(address -> failedAtNanos(address) != Long.MIN_VALUE);
+        return lastReachable == null
+                && addresses.stream().allMatch(address -> failedAtNanos(address) != Long.MIN_VALUE);
     }
 
     /**

@@ -23,7 +23,8 @@ public final class Futures {
             return future.get();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new MillraceException(ErrorCode.INTERRUPTED, "interrupted while waiting for the call to complete", Map.of());
+            throw new MillraceException(
+                    ErrorCode.INTERRUPTED, "interrupted while waiting for the call to complete", Map.of());
         } catch (ExecutionException e) {
             throw ClientErrors.withCallerStack(unwrap(e));
         }

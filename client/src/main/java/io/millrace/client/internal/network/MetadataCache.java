@@ -140,7 +140,9 @@ public final class MetadataCache {
             update(v ->
                     v.withBroker(leader.brokerId(), leader.address()).withLeader(topic, partition, leader.brokerId()));
         } else {
-            update(v -> v.leaderAddress(topic, partition).filter(failedAddress::equals).isPresent()
+            update(v -> v.leaderAddress(topic, partition)
+                            .filter(failedAddress::equals)
+                            .isPresent()
                     ? v.withLeader(topic, partition, null)
                     : v);
         }

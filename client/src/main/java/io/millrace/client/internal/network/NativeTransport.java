@@ -4,11 +4,11 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import io.grpc.stub.StreamObserver;
+import io.millrace.protocol.net.ChannelHandler;
 import io.millrace.protocol.net.EventLoop;
 import io.millrace.protocol.net.FrameAssembler;
 import io.millrace.protocol.net.FrameHandler;
 import io.millrace.protocol.net.FrameWriter;
-import io.millrace.protocol.net.ChannelHandler;
 import io.millrace.protocol.protobuf.ByteStrings;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -128,8 +128,6 @@ final class NativeTransport<M extends MessageLite, A> implements StreamTransport
         return true;
     }
 
-    
-
     @Override
     public void cancel(String reason) {
         close();
@@ -141,7 +139,8 @@ final class NativeTransport<M extends MessageLite, A> implements StreamTransport
         ChannelHandler.closeQuietly(channel);
         key.selector().wakeup();
         if (!ended.getAndSet(true)) {
-            established.completeExceptionally(new IOException("the connection was closed before the handshake completed"));
+            established.completeExceptionally(
+                    new IOException("the connection was closed before the handshake completed"));
             if (!established.isCompletedExceptionally()) {
                 responses.onCompleted();
             }

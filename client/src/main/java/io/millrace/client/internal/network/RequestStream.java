@@ -292,7 +292,8 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * @param errorForPending returns the error for each pending request
      * @param reached whether the broker was reachable
      */
-    private void end(MillraceException failure, Function<Pending<S>, MillraceException> errorForPending, boolean reached) {
+    private void end(
+            MillraceException failure, Function<Pending<S>, MillraceException> errorForPending, boolean reached) {
         List<Pending<S>> inFlight;
         synchronized (this) {
             endCause = failure;
@@ -300,8 +301,8 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
             pending.clear();
         }
         observer.accept(reached);
-        inFlight.forEach(
-                request -> executor.execute(() -> request.result().completeExceptionally(errorForPending.apply(request))));
+        inFlight.forEach(request ->
+                executor.execute(() -> request.result().completeExceptionally(errorForPending.apply(request))));
     }
 
     // ------------------------------------------------------------------------------------------------------- timeouts
@@ -334,7 +335,11 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
                 Map.Entry<Long, Pending<S>> request = all.next();
                 long remainingNanos = request.getValue().deadlineNanos() - now;
                 if (kind.extendsTimeout()) {
-                    remainingNanos = Math.max(remainingNanos, Math.min(remainingNanos + TIMEOUT_EXTENSION_NANOS_MAX, lastResponseNanos + TIMEOUT_EXTENSION_NANOS - now));
+                    remainingNanos = Math.max(
+                            remainingNanos,
+                            Math.min(
+                                    remainingNanos + TIMEOUT_EXTENSION_NANOS_MAX,
+                                    lastResponseNanos + TIMEOUT_EXTENSION_NANOS - now));
                 }
                 if (remainingNanos <= 0 && request.getKey() < lastRespondedId) {
                     expired.add(request.getValue());

@@ -170,7 +170,8 @@ public final class RetryingCaller implements AutoCloseable {
     }
 
     /** Sends a request to one broker, without retries. */
-    public <Q, S> CompletableFuture<S> callOnce(HostPort address, MethodDescriptor<Q, S> method, Q message, Duration timeout) {
+    public <Q, S> CompletableFuture<S> callOnce(
+            HostPort address, MethodDescriptor<Q, S> method, Q message, Duration timeout) {
         CompletableFuture<S> response = connections.call(address, method, message, timeout);
         Object key = new Object();
         pending.put(key, () -> response.completeExceptionally(closedError()));
@@ -190,7 +191,8 @@ public final class RetryingCaller implements AutoCloseable {
      */
     public void checkFirstContact(long sinceNanos) {
         Duration firstContactTimeout = settings.firstContactTimeout();
-        if (timers.nanoTime() - sinceNanos >= firstContactTimeout.toNanos() && connections.haveAllFailed(metadata.addresses())) {
+        if (timers.nanoTime() - sinceNanos >= firstContactTimeout.toNanos()
+                && connections.haveAllFailed(metadata.addresses())) {
             String addresses =
                     metadata.addresses().stream().map(HostPort::toString).collect(Collectors.joining(","));
             throw new MillraceException(
@@ -208,8 +210,7 @@ public final class RetryingCaller implements AutoCloseable {
     }
 
     static MillraceException closedError() {
-        return new MillraceException(
-                ErrorCode.CLOSED, "the client was closed before the call completed", Map.of());
+        return new MillraceException(ErrorCode.CLOSED, "the client was closed before the call completed", Map.of());
     }
 
     private CompletableFuture<GetMetadataResponse> fetchMetadata(String topic) {
@@ -300,7 +301,8 @@ public final class RetryingCaller implements AutoCloseable {
                 abandoned = true;
                 mayBeApplied = inFlight || anyOutcomeUnknown;
             }
-            result.completeExceptionally(ClientErrors.afterAttempts(closed, String.valueOf(closed.getMessage()), mayBeApplied));
+            result.completeExceptionally(
+                    ClientErrors.afterAttempts(closed, String.valueOf(closed.getMessage()), mayBeApplied));
         }
 
         /** Makes one attempt. An address that gRPC rejects as malformed counts as unreachable. */
@@ -377,8 +379,15 @@ public final class RetryingCaller implements AutoCloseable {
             }
             Optional<Duration> delay = isClusterUnreachable(failure)
                     ? Optional.empty()
-                    : RetryRules.delayBeforeRetry(retryPolicy,
-                            failure, failures, consecutiveFailures, hintedLeader != null, request.idempotent(), remaining(), random);
+                    : RetryRules.delayBeforeRetry(
+                            retryPolicy,
+                            failure,
+                            failures,
+                            consecutiveFailures,
+                            hintedLeader != null,
+                            request.idempotent(),
+                            remaining(),
+                            random);
             if (delay.isEmpty()) {
                 result.completeExceptionally(ClientErrors.afterAttempts(failure, describe(failure), anyOutcomeUnknown));
             } else if (delay.get().isZero()) {
@@ -393,7 +402,8 @@ public final class RetryingCaller implements AutoCloseable {
          * would otherwise cause a tight loop.
          */
         private void followHint(HostPort address, MillraceException failure) {
-            Optional<LeaderHint> hint = LeaderHint.from(failure).filter(h -> !h.address().equals(address));
+            Optional<LeaderHint> hint =
+                    LeaderHint.from(failure).filter(h -> !h.address().equals(address));
             if (hint.isPresent() && !hintFollowed) {
                 hintedLeader = hint.get().address();
                 hintFollowed = true;

@@ -128,8 +128,8 @@ public final class TransportFactory implements AutoCloseable {
         }
         InetSocketAddress address = new InetSocketAddress(broker.host(), endpoint.getPort()); // may block on DNS
         String name = String.valueOf(method.getBareMethodName());
-        CompletableFuture<StreamTransport<M>> established =
-                new CompletableFuture<StreamTransport<M>>().orTimeout(CONNECT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        CompletableFuture<StreamTransport<M>> established = new CompletableFuture<StreamTransport<M>>()
+                .orTimeout(CONNECT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         EventLoop running = loop();
         running.execute(() -> {
             try {
@@ -165,10 +165,10 @@ public final class TransportFactory implements AutoCloseable {
         }
         if (current == null) {
             try {
-                current = new EventLoop(EventLoop.Tick.NONE, error -> LOG.atLevel(
-                                error instanceof Error ? Level.ERROR : Level.DEBUG)
-                        .setCause(error)
-                        .log("Native connection closed after an error"));
+                current = new EventLoop(
+                        EventLoop.Tick.NONE, error -> LOG.atLevel(error instanceof Error ? Level.ERROR : Level.DEBUG)
+                                .setCause(error)
+                                .log("Native connection closed after an error"));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

@@ -2,11 +2,11 @@ package io.millrace.client.internal.producer;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.ClusterView;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.util.Durations;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.BatchMode;
@@ -185,7 +185,8 @@ public final class DefaultProducer implements Producer {
     }
 
     /** Returns the queue of the single partition to which all records of an atomic batch belong. */
-    private PartitionAccumulator commonQueue(List<PartitionAccumulator.PendingRecord> batch, long totalBytes) throws InterruptedException {
+    private PartitionAccumulator commonQueue(List<PartitionAccumulator.PendingRecord> batch, long totalBytes)
+            throws InterruptedException {
         ProducerRecord first = batch.get(0).record();
         TopicAccumulator queues = queuesOf(first.topic());
         Integer common = null;
@@ -212,7 +213,8 @@ public final class DefaultProducer implements Producer {
      * appended before the call blocks.
      */
     private static final class StagedRecords {
-        private final Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> byQueue = new LinkedHashMap<>();
+        private final Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> byQueue =
+                new LinkedHashMap<>();
 
         void add(PartitionAccumulator queue, PartitionAccumulator.PendingRecord entry) {
             byQueue.computeIfAbsent(queue, first -> new ArrayList<>()).add(entry);
@@ -235,7 +237,8 @@ public final class DefaultProducer implements Producer {
         int partition = partitionOf(record, queues, bytes, staged);
         reserve("A record", bytes, staged);
         PartitionAccumulator queue = queues.accumulator(partition);
-        PartitionAccumulator.PendingRecord entry = new PartitionAccumulator.PendingRecord(record, (int) bytes, completion);
+        PartitionAccumulator.PendingRecord entry =
+                new PartitionAccumulator.PendingRecord(record, (int) bytes, completion);
         if (staged == null) {
             queue.append(entry);
         } else {
@@ -272,7 +275,7 @@ public final class DefaultProducer implements Producer {
         if (queues().anyMatch(queue -> queue.isCallbackThread(current))) {
             throw new IllegalStateException(
                     "A send callback cannot wait for its own producer, because that would deadlock. "
- + "Use send(), or call this method from another thread");
+                            + "Use send(), or call this method from another thread");
         }
     }
 
@@ -382,7 +385,8 @@ public final class DefaultProducer implements Producer {
                 calls.checkFirstContact(sinceNanos);
                 topic = missing == null
                         ? calls.metadata().topic(name)
-                        : awaited.backOff().thenCompose(elapsed -> calls.metadata().topic(name));
+                        : awaited.backOff()
+                                .thenCompose(elapsed -> calls.metadata().topic(name));
             } catch (TimeoutException e) {
                 if (missing != null) {
                     throw missing;
@@ -390,7 +394,7 @@ public final class DefaultProducer implements Producer {
                 throw new MillraceException(
                         ErrorCode.CONNECTION_FAILED,
                         "Timed out after " + settings.blockMax().toMillis()
- + " ms (blockMax) waiting for the metadata of topic '" + name + "'",
+                                + " ms (blockMax) waiting for the metadata of topic '" + name + "'",
                         Map.of("topic", name),
                         false,
                         null,
@@ -401,7 +405,8 @@ public final class DefaultProducer implements Producer {
 
     private static int checkPartition(int chosen, int partitions) {
         if (chosen < 0 || chosen >= partitions) {
-            throw new IllegalStateException("The partitioner returned partition " + chosen + ", but the topic has " + partitions + " partitions");
+            throw new IllegalStateException("The partitioner returned partition " + chosen + ", but the topic has "
+                    + partitions + " partitions");
         }
         return chosen;
     }
@@ -423,8 +428,6 @@ public final class DefaultProducer implements Producer {
             throw ProducerErrors.closed();
         }
     }
-
-    
 
     /** Receives the partition queues' results, counts them and releases their buffer space. */
     private final class Counters implements PartitionAccumulator.Owner {

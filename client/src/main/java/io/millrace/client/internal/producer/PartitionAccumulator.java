@@ -2,11 +2,11 @@ package io.millrace.client.internal.producer;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.internal.network.RetryingCaller;
-import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.client.internal.network.ConnectionPool;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.producer.SendWindow.BatchSend;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.client.producer.ProducerRecord;
@@ -187,7 +187,8 @@ final class PartitionAccumulator {
         ProducerBatch batch = newBatch(bytes, bytes);
         batch.markAtomic();
         for (PendingRecord pending : records) {
-            if (!batch.tryAppend(pending.record(), timestampOf(pending.record()), pending.bufferBytes(), pending.callback())) {
+            if (!batch.tryAppend(
+                    pending.record(), timestampOf(pending.record()), pending.bufferBytes(), pending.callback())) {
                 throw new IllegalStateException("records exceed the buffer space that was reserved for them");
             }
         }
@@ -407,7 +408,8 @@ final class PartitionAccumulator {
     private MillraceException producerIdTimedOut() {
         return new MillraceException(
                 ErrorCode.CONTROLLER_UNAVAILABLE,
-                "record was not sent: timed out after " + settings.deliveryTimeout().toMillis() + " ms waiting for a producer id",
+                "record was not sent: timed out after "
+                        + settings.deliveryTimeout().toMillis() + " ms waiting for a producer id",
                 Map.of());
     }
 
@@ -428,7 +430,9 @@ final class PartitionAccumulator {
         synchronized (this) {
             BatchSend waiting = awaitingProducerId;
             // The failed request may be one that another partition started much earlier, so try once more.
-            if (waiting != null && producerIdError == null && failure.errorCode().isRetriable()) {
+            if (waiting != null
+                    && producerIdError == null
+                    && failure.errorCode().isRetriable()) {
                 producerIdError = ClientErrors.notSent(failure);
             } else if (waiting != null) {
                 window.failed(waiting, ClientErrors.notSent(failure));

@@ -217,8 +217,8 @@ final class ProducerBatch {
             boolean duplicate = duplicates < response.getDuplicatesCount()
                     && response.getDuplicates(duplicates).getRecord() == index;
             long recordOffset = duplicate ? response.getDuplicates(duplicates++).getOffset() : offset++;
-            RecordMetadata metadata =
-                    new RecordMetadata(topic, response.getPartition(), recordOffset, timestampsMillis[index], flush, duplicate);
+            RecordMetadata metadata = new RecordMetadata(
+                    topic, response.getPartition(), recordOffset, timestampsMillis[index], flush, duplicate);
             SendCallbacks.complete(callbacks.get(index), metadata, null);
         }
     }

@@ -1,7 +1,7 @@
 package io.millrace.client.internal.producer;
 
-import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller;
 import io.millrace.protocol.v1.InitProducerRequest;
 import io.millrace.protocol.v1.MessageServiceGrpc;
 import java.time.Duration;
@@ -31,7 +31,9 @@ final class ProducerIdManager {
         CompletableFuture<Long> request = new CompletableFuture<>();
         synchronized (this) {
             CompletableFuture<Long> current = id;
-            if (current != null && !current.isCompletedExceptionally() && !(current.isDone() && current.join() == exhausted)) {
+            if (current != null
+                    && !current.isCompletedExceptionally()
+                    && !(current.isDone() && current.join() == exhausted)) {
                 return current;
             }
             id = request;

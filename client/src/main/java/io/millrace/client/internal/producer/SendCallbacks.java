@@ -13,7 +13,8 @@ final class SendCallbacks {
      * Invokes a callback. An exception goes to the thread's uncaught exception handler, so that the callbacks of other
      * records still run.
      */
-    static void complete(SendCallback callback, @Nullable RecordMetadata position, @Nullable MillraceException failure) {
+    static void complete(
+            SendCallback callback, @Nullable RecordMetadata position, @Nullable MillraceException failure) {
         try {
             callback.onCompletion(position, failure);
         } catch (RuntimeException | Error e) {

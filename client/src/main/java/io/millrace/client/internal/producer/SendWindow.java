@@ -2,9 +2,9 @@ package io.millrace.client.internal.producer;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientErrors;
 import io.millrace.client.internal.network.Futures;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.protocol.v1.ProduceResponse;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -169,8 +169,9 @@ final class SendWindow {
         if (send.state != State.IN_FLIGHT) {
             return; // abandoned in the meantime
         }
-        send.reply =
-                send.failedBefore ? new Reply<>(reply.message(), reply.retries() + 1, reply.possiblyDuplicated()) : reply;
+        send.reply = send.failedBefore
+                ? new Reply<>(reply.message(), reply.retries() + 1, reply.possiblyDuplicated())
+                : reply;
         send.state = State.COMPLETED;
         settle();
     }
@@ -363,7 +364,8 @@ final class SendWindow {
     private static boolean maySucceedAfterSplit(MillraceException rejection) {
         return rejection.errorCode() == ErrorCode.MESSAGE_TOO_LARGE
                 || (rejection.errorCode() == ErrorCode.INVALID_REQUEST
-                        && "records.timestamp_millis".equals(rejection.metadata().get("field")));
+                        && "records.timestamp_millis"
+                                .equals(rejection.metadata().get("field")));
     }
 
     private void split(BatchSend send) {

@@ -32,7 +32,11 @@ final class TopicAccumulator {
      * @param firstStickyIndex an arbitrary number, so that producers do not all start with partition 0
      * @param batchBytesMax the batch size at which records without a key switch to the next partition
      */
-    TopicAccumulator(TopicCreationWait creationWait, IntFunction<PartitionAccumulator> factory, int firstStickyIndex, long batchBytesMax) {
+    TopicAccumulator(
+            TopicCreationWait creationWait,
+            IntFunction<PartitionAccumulator> factory,
+            int firstStickyIndex,
+            long batchBytesMax) {
         this.creationWait = creationWait;
         this.factory = factory;
         this.stickyIndex = firstStickyIndex & 0xffff;

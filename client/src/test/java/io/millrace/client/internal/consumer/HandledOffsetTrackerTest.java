@@ -67,8 +67,12 @@ class HandledOffsetTrackerTest {
         assertThat(offsets.committableOffset(seven)).isEqualTo(5);
         assertThat(offsets.committableOffset(five)).isEqualTo(6);
         offsets.complete(five);
-        assertThat(offsets.committableOffset(six)).as("the record after it is already reported as handled").isEqualTo(8);
-        assertThat(offsets.committableOffset(record(3))).as("a record returned by poll").isEqualTo(4);
+        assertThat(offsets.committableOffset(six))
+                .as("the record after it is already reported as handled")
+                .isEqualTo(8);
+        assertThat(offsets.committableOffset(record(3)))
+                .as("a record returned by poll")
+                .isEqualTo(4);
         assertThat(offsets.isInProgress(six)).isTrue();
         offsets.onSeek(PARTITION);
         assertThat(offsets.isInProgress(six)).isFalse();
@@ -106,12 +110,16 @@ class HandledOffsetTrackerTest {
         offsets.onSeek(PARTITION);
         ConsumerRecord sixOnceMore = start(6);
         assertThat(offsets.shouldHandle(six)).as("queued before the first seek").isFalse();
-        assertThat(offsets.shouldHandle(sixAgain)).as("queued before the second seek").isFalse();
+        assertThat(offsets.shouldHandle(sixAgain))
+                .as("queued before the second seek")
+                .isFalse();
         assertThat(offsets.shouldHandle(sixOnceMore)).isTrue();
         offsets.forget(PARTITION);
         assertThat(offsets.shouldHandle(sixOnceMore)).isFalse();
         start(6);
-        assertThat(offsets.shouldHandle(sixOnceMore)).as("queued before the partition was reassigned").isFalse();
+        assertThat(offsets.shouldHandle(sixOnceMore))
+                .as("queued before the partition was reassigned")
+                .isFalse();
     }
 
     /** A handler that seeks back to its own record and returns has not handled that record. */

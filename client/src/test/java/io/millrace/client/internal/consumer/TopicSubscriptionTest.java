@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 
 class TopicSubscriptionTest {
     private static String sent(String regex, int flags) {
-        return TopicSubscription.of(Pattern.compile(regex, flags), RebalanceListener.NONE).pattern();
+        return TopicSubscription.of(Pattern.compile(regex, flags), RebalanceListener.NONE)
+                .pattern();
     }
 
     @Test
@@ -21,7 +22,8 @@ class TopicSubscriptionTest {
 
     @Test
     void flagsAboutLinesAndUnicodeAreDropped() {
-        assertThat(sent("a.*", Pattern.DOTALL | Pattern.MULTILINE | Pattern.UNICODE_CASE)).isEqualTo("a.*");
+        assertThat(sent("a.*", Pattern.DOTALL | Pattern.MULTILINE | Pattern.UNICODE_CASE))
+                .isEqualTo("a.*");
     }
 
     @Test

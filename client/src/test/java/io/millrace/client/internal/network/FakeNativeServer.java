@@ -68,7 +68,8 @@ final class FakeNativeServer implements AutoCloseable {
         }
     }
 
-    private record ResponseWriter(Socket client, DataOutputStream out) implements StreamObserver<ProduceStreamResponse> {
+    private record ResponseWriter(Socket client, DataOutputStream out)
+            implements StreamObserver<ProduceStreamResponse> {
         @Override
         public void onNext(ProduceStreamResponse response) {
             try {

@@ -32,8 +32,7 @@ class MetadataCacheTest {
             requests.get(0).completeExceptionally(new MillraceException(ErrorCode.UNKNOWN_TOPIC, "no", Map.of()));
             assertThat(before).isCompletedExceptionally();
             assertThat(requests).hasSize(2);
-            requests
-                    .get(1)
+            requests.get(1)
                     .complete(GetMetadataResponse.newBuilder()
                             .addTopics(Topic.newBuilder().setName("late"))
                             .build());

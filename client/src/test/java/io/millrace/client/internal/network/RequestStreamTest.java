@@ -90,7 +90,11 @@ class RequestStreamTest {
         return new RequestStream<>(
                 RequestStream.Kind.PRODUCE,
                 responses -> transports.open(
-                        to, address, RequestStream.Kind.PRODUCE.method(), RequestStream.Kind.PRODUCE.parser(), responses),
+                        to,
+                        address,
+                        RequestStream.Kind.PRODUCE.method(),
+                        RequestStream.Kind.PRODUCE.parser(),
+                        responses),
                 address,
                 threads,
                 reached::add);
@@ -107,7 +111,8 @@ class RequestStreamTest {
 
     private final class ScriptedService extends MessageServiceGrpc.MessageServiceImplBase {
         @Override
-        public void getNativeEndpoint(GetNativeEndpointRequest request, StreamObserver<GetNativeEndpointResponse> observer) {
+        public void getNativeEndpoint(
+                GetNativeEndpointRequest request, StreamObserver<GetNativeEndpointResponse> observer) {
             if (nativeProtocol) {
                 observer.onNext(GetNativeEndpointResponse.newBuilder()
                         .setPort(nativeServer.port())
@@ -192,7 +197,8 @@ class RequestStreamTest {
     void failedRequestDoesNotAffectOtherRequests() throws InterruptedException {
         CompletableFuture<ProduceResponse> failing = send(1, LONG);
         CompletableFuture<ProduceResponse> other = send(2, LONG);
-        responses.join()
+        responses
+                .join()
                 .onNext(ProduceStreamResponse.newBuilder()
                         .setCorrelationId(arrived.take().getCorrelationId())
                         .setError(io.millrace.protocol.v1.Error.newBuilder()
@@ -247,7 +253,8 @@ class RequestStreamTest {
         CompletableFuture<ProduceResponse> large = stream.send(batch, LONG);
         arrived.take();
         int size = arrived.take().getSerializedSize();
-        responses.join()
+        responses
+                .join()
                 .onError(FakeCluster.error(
                         Status.Code.INVALID_ARGUMENT,
                         ErrorReason.MESSAGE_TOO_LARGE,
@@ -272,7 +279,8 @@ class RequestStreamTest {
         assertThat(failureOf(shortTimeout).errorCode()).isIn(ErrorCode.NO_RESPONSE, ErrorCode.CONNECTION_FAILED);
         assertThat(failureOf(longTimeout).isRetriable()).isTrue();
         assertThat(stream.hasEnded()).isTrue();
-        if (failureOf(shortTimeout).errorCode() == ErrorCode.NO_RESPONSE) { // otherwise the stream never reached the server
+        if (failureOf(shortTimeout).errorCode()
+                == ErrorCode.NO_RESPONSE) { // otherwise the stream never reached the server
             responses.join();
             cancelled.await();
         }
@@ -351,17 +359,17 @@ class RequestStreamTest {
         identity = "another";
         var kind = RequestStream.Kind.PRODUCE;
         HostPort address = new HostPort("127.0.0.1", server.getPort());
-        StreamTransport<ProduceStreamRequest> transport = transports.open(
-                        channel, address, kind.method(), kind.parser(), new StreamObserver<>() {
-                            @Override
-                            public void onNext(ProduceStreamResponse response) {}
+        StreamTransport<ProduceStreamRequest> transport = transports
+                .open(channel, address, kind.method(), kind.parser(), new StreamObserver<>() {
+                    @Override
+                    public void onNext(ProduceStreamResponse response) {}
 
-                            @Override
-                            public void onError(Throwable thrown) {}
+                    @Override
+                    public void onError(Throwable thrown) {}
 
-                            @Override
-                            public void onCompleted() {}
-                        })
+                    @Override
+                    public void onCompleted() {}
+                })
                 .toCompletableFuture()
                 .join();
         assertThat(transport).isInstanceOf(GrpcTransport.class);
@@ -432,7 +440,8 @@ class RequestStreamTest {
     }
 
     private void respond(ProduceStreamRequest request, long baseOffset) {
-        responses.join()
+        responses
+                .join()
                 .onNext(ProduceStreamResponse.newBuilder()
                         .setCorrelationId(request.getCorrelationId())
                         .setResponse(ProduceResponse.newBuilder().setBaseOffset(baseOffset))

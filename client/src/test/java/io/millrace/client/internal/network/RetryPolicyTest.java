@@ -26,7 +26,8 @@ class RetryPolicyTest {
     }
 
     @Property
-    void jitterShortensTheBackoffByAtMostItsFraction(@ForAll @IntRange(min = 1, max = 100) int failures, @ForAll long seed) {
+    void jitterShortensTheBackoffByAtMostItsFraction(
+            @ForAll @IntRange(min = 1, max = 100) int failures, @ForAll long seed) {
         RetryPolicy policy = new RetryPolicy(Duration.ofMillis(10), Duration.ofMillis(100), 0.5);
         Duration longest = WITHOUT_JITTER.backoff(failures, new Random(seed));
         assertThat(policy.backoff(failures, new Random(seed))).isBetween(longest.dividedBy(2), longest);
@@ -55,7 +56,8 @@ class RetryPolicyTest {
     void unknownTopicIsTriedThreeTimes() {
         assertThat(delay(ErrorCode.UNKNOWN_TOPIC, 2, true)).isPresent();
         assertThat(delay(ErrorCode.UNKNOWN_TOPIC, 3, true)).isEmpty();
-        assertThat(RetryRules.delayBeforeRetry(WITHOUT_JITTER,
+        assertThat(RetryRules.delayBeforeRetry(
+                        WITHOUT_JITTER,
                         new MillraceException(ErrorCode.UNKNOWN_TOPIC, "x", Map.of()),
                         9,
                         1,
@@ -71,9 +73,11 @@ class RetryPolicyTest {
     void noRetryIfTheDelayExceedsTheRemainingTime() {
         MillraceException overloaded =
                 new MillraceException(ErrorCode.OVERLOADED, "full", Map.of(), false, Duration.ofSeconds(5), null);
-        assertThat(RetryRules.delayBeforeRetry(WITHOUT_JITTER, overloaded, 1, 1, false, true, Duration.ofSeconds(6), new Random()))
+        assertThat(RetryRules.delayBeforeRetry(
+                        WITHOUT_JITTER, overloaded, 1, 1, false, true, Duration.ofSeconds(6), new Random()))
                 .contains(Duration.ofSeconds(5));
-        assertThat(RetryRules.delayBeforeRetry(WITHOUT_JITTER, overloaded, 1, 1, false, true, Duration.ofSeconds(4), new Random()))
+        assertThat(RetryRules.delayBeforeRetry(
+                        WITHOUT_JITTER, overloaded, 1, 1, false, true, Duration.ofSeconds(4), new Random()))
                 .isEmpty();
     }
 
@@ -88,7 +92,8 @@ class RetryPolicyTest {
     }
 
     private static Optional<Duration> delay(ErrorCode reason, int failures, boolean repeatable) {
-        return RetryRules.delayBeforeRetry(WITHOUT_JITTER,
+        return RetryRules.delayBeforeRetry(
+                WITHOUT_JITTER,
                 new MillraceException(reason, "x", Map.of()),
                 failures,
                 failures,

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.network.ClientErrors;
+import io.millrace.client.internal.network.RetryingCaller.Reply;
 import io.millrace.client.internal.producer.SendWindow.BatchSend;
 import io.millrace.client.producer.BatchCompression;
 import io.millrace.client.producer.ProducerRecord;
@@ -97,7 +97,9 @@ class SendWindowTest {
         // Its outcome was unknown, but it cannot have been written without the first batch.
         window.failed(sent.get(2), ClientErrors.afterAttempts(failure(ErrorCode.OUT_OF_ORDER_SEQUENCE), "", true));
         assertThat(sendAll()).isEmpty();
-        assertThat(pollCompleted()).as("the failed batch does not wait for later ones").containsExactly(sent.get(0));
+        assertThat(pollCompleted())
+                .as("the failed batch does not wait for later ones")
+                .containsExactly(sent.get(0));
         assertThat(sendAll()).isEmpty();
 
         window.failed(sent.get(3), failure(ErrorCode.OUT_OF_ORDER_SEQUENCE));
@@ -265,8 +267,7 @@ class SendWindowTest {
                     deliver(bytes); // the response is lost
                 }
                 case 3 -> end(send, failure(ErrorCode.NO_LEADER)); // the delivery timeout expires
-                case 4 ->
-                    end(send, failure(random.nextBoolean() ? ErrorCode.CORRUPT_BATCH : ErrorCode.NO_RESPONSE));
+                case 4 -> end(send, failure(random.nextBoolean() ? ErrorCode.CORRUPT_BATCH : ErrorCode.NO_RESPONSE));
                 default -> {
                     ErrorCode rejection = deliver(bytes);
                     if (rejection == null) {
@@ -299,9 +300,7 @@ class SendWindowTest {
             } else if (epoch < current[0]) {
                 return ErrorCode.PRODUCER_FENCED;
             } else if (epoch == current[0] && known.contains(sequence)) {
-                return known.indexOf(sequence) >= known.size() - RETAINED_BATCHES
-                        ? null
-                        : ErrorCode.DUPLICATE_TOO_OLD;
+                return known.indexOf(sequence) >= known.size() - RETAINED_BATCHES ? null : ErrorCode.DUPLICATE_TOO_OLD;
             } else if (sequence != (epoch == current[0] ? known.size() : 0)) {
                 return ErrorCode.OUT_OF_ORDER_SEQUENCE;
             }

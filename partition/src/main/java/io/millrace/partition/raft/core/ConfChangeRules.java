@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.membership.MembershipChange;
-import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.ChangeRejection;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.membership.MembershipChange;
 import java.util.Optional;
 
 /** The rules for when a leader may start a membership change. */

@@ -1,18 +1,18 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.membership.Quorum;
 import io.millrace.partition.raft.leader.LeaderState;
+import io.millrace.partition.raft.membership.Quorum;
+import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.message.Message.PreVoteRequest;
 import io.millrace.partition.raft.message.Message.PreVoteResponse;
 import io.millrace.partition.raft.message.Message.TimeoutNow;
 import io.millrace.partition.raft.message.Message.VoteRequest;
 import io.millrace.partition.raft.message.Message.VoteResponse;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.Role;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;

@@ -130,7 +130,9 @@ final class ElectionTimer {
     }
 
     boolean hasRecentLeaderContact(long nowMillis) {
-        return !leaderGone && nowMillis - leaderContactMillis < settings.electionTimeoutMillisMin() + settings.leaderSilenceTimeoutMillis();
+        return !leaderGone
+                && nowMillis - leaderContactMillis
+                        < settings.electionTimeoutMillisMin() + settings.leaderSilenceTimeoutMillis();
     }
 
     /**

@@ -1,13 +1,13 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.Invariant;
 import io.millrace.partition.raft.message.Message.AppendAccepted;
 import io.millrace.partition.raft.message.Message.AppendRejected;
 import io.millrace.partition.raft.message.Message.AppendRequest;
 import io.millrace.partition.raft.message.Message.Quiesce;
+import io.millrace.partition.raft.model.Invariant;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Role;
 import java.util.Optional;
 
 /**

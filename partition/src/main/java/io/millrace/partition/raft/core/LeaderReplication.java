@@ -1,16 +1,16 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.Invariant;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.leader.Progress;
 import io.millrace.partition.raft.leader.LeaderState;
+import io.millrace.partition.raft.leader.Progress;
+import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.message.Message.AppendAccepted;
 import io.millrace.partition.raft.message.Message.AppendRejected;
 import io.millrace.partition.raft.message.Message.AppendRequest;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.Invariant;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;

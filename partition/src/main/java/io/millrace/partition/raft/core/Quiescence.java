@@ -1,9 +1,9 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.RaftSettings;
 
 /**
  * The quiescence state of a member. An idle group quiesces when all members have the whole log and know that it is

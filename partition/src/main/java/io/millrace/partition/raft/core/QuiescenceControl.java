@@ -1,9 +1,9 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.membership.Quorum;
 import io.millrace.partition.raft.leader.LeaderState;
+import io.millrace.partition.raft.membership.Quorum;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.Set;
 import java.util.TreeSet;
 

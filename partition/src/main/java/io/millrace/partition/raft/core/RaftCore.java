@@ -1,24 +1,13 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.snapshot.SnapshotCodec;
-import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.Invariant;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.message.TransferRejection;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.message.CommandResult;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.leader.LeaderState;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.CommandResult;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.message.Message.AppendAccepted;
 import io.millrace.partition.raft.message.Message.AppendRejected;
 import io.millrace.partition.raft.message.Message.AppendRequest;
@@ -36,7 +25,18 @@ import io.millrace.partition.raft.message.Message.SnapshotReceived;
 import io.millrace.partition.raft.message.Message.TimeoutNow;
 import io.millrace.partition.raft.message.Message.VoteRequest;
 import io.millrace.partition.raft.message.Message.VoteResponse;
+import io.millrace.partition.raft.message.Output;
 import io.millrace.partition.raft.message.Output.RoleChange;
+import io.millrace.partition.raft.message.TransferRejection;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.Invariant;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.raft.model.TermHistory;
+import io.millrace.partition.raft.snapshot.SnapshotCodec;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -433,7 +433,9 @@ public final class RaftCore {
         if (leadership == null) {
             return 0;
         }
-        return isQuiesced() ? quiescence.reachableVoters().size() : leadership.countInSyncVoters(index, state.nowMillis());
+        return isQuiesced()
+                ? quiescence.reachableVoters().size()
+                : leadership.countInSyncVoters(index, state.nowMillis());
     }
 
     /** Returns the membership in effect. After a change, this is a different object. */

@@ -1,15 +1,15 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.snapshot.Snapshot;
-import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.Invariant;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.membership.ConfigurationHistory;
 import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.ConfigurationHistory;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Invariant;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.TermHistory;
+import io.millrace.partition.raft.snapshot.Snapshot;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -174,7 +174,8 @@ final class RaftLog {
     }
 
     private void truncateFrom(long index, Output.Builder out) {
-        Invariant.check(index > commitIndex, "cannot truncate committed entry %s; the commit index is %s", index, commitIndex);
+        Invariant.check(
+                index > commitIndex, "cannot truncate committed entry %s; the commit index is %s", index, commitIndex);
         Invariant.check(index > verifiedIndex, "the leader sent conflicting entries at index %s", index);
         terms.truncateFrom(index);
         configurations.truncateFrom(index);
@@ -239,7 +240,10 @@ final class RaftLog {
         if (newStart.index() <= start().index()) {
             return false;
         }
-        Invariant.check(newStart.index() <= commitIndex, "the log prefix was truncated to %s, beyond the commit index", newStart);
+        Invariant.check(
+                newStart.index() <= commitIndex,
+                "the log prefix was truncated to %s, beyond the commit index",
+                newStart);
         terms.truncatePrefix(newStart);
         markVerified(newStart.index());
         return true;
@@ -251,7 +255,10 @@ final class RaftLog {
      */
     void install(Snapshot snapshot, Output.Builder out) {
         LogPosition position = snapshot.position();
-        Invariant.check(!matchesAt(position), "cannot install the snapshot at %s, because the log already matches it", position);
+        Invariant.check(
+                !matchesAt(position),
+                "cannot install the snapshot at %s, because the log already matches it",
+                position);
         terms.restartAt(position);
         configurations.restartAt(snapshot.configuration());
         commitIndex = position.index();

@@ -1,14 +1,14 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.message.ReadOutcome;
-import io.millrace.partition.raft.leader.ReadIndexQueue;
-import io.millrace.partition.raft.leader.Progress;
 import io.millrace.partition.raft.leader.LeaderState;
+import io.millrace.partition.raft.leader.Progress;
+import io.millrace.partition.raft.leader.ReadIndexQueue;
 import io.millrace.partition.raft.message.Message.LeadershipConfirmed;
 import io.millrace.partition.raft.message.Message.LeadershipProbe;
 import io.millrace.partition.raft.message.Message.ReadIndexRequest;
 import io.millrace.partition.raft.message.Message.ReadIndexResponse;
+import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.List;
 import java.util.Optional;
 
@@ -62,13 +62,20 @@ final class ReadIndexProtocol {
         Progress progress = state.recordContact(response, response.incarnation());
         if (leadership != null && progress != null && leadership.countsForQuorum(response.from(), progress)) {
             leadership.onLeadershipConfirmed(
-                    response.from(), response.round(), state.nowMillis(), state.log().commitIndex(), state.out());
+                    response.from(),
+                    response.round(),
+                    state.nowMillis(),
+                    state.log().commitIndex(),
+                    state.out());
         }
     }
 
     private void enqueue(LeaderState leadership, NodeId from, long readId) {
         leadership.addRead(
-                new ReadIndexQueue.Read(from, readId), state.nowMillis(), state.log().commitIndex(), state.out());
+                new ReadIndexQueue.Read(from, readId),
+                state.nowMillis(),
+                state.log().commitIndex(),
+                state.out());
     }
 
     // -------------------------------------------------------------------------------------------------------- follower

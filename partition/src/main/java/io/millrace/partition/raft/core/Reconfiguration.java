@@ -1,16 +1,16 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.CommandResult;
-import io.millrace.partition.raft.membership.MembershipCodec;
-import io.millrace.partition.raft.membership.MembershipChange;
-import io.millrace.partition.raft.membership.ChangeRejection;
-import io.millrace.partition.raft.leader.LeaderState;
 import io.millrace.partition.raft.leader.ConfChangePlanner;
+import io.millrace.partition.raft.leader.LeaderState;
+import io.millrace.partition.raft.membership.ChangeRejection;
+import io.millrace.partition.raft.membership.MembershipChange;
+import io.millrace.partition.raft.membership.MembershipCodec;
+import io.millrace.partition.raft.message.CommandResult;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.Objects;

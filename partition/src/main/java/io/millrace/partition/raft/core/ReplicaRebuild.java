@@ -1,13 +1,13 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.leader.Progress;
 import io.millrace.partition.raft.leader.LeaderState;
+import io.millrace.partition.raft.leader.Progress;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.message.Message.RebuildRequest;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.Role;
 import java.util.Optional;
 
 /**

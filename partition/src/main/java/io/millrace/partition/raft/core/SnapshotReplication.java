@@ -1,16 +1,16 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.snapshot.SnapshotCodec;
-import io.millrace.partition.raft.snapshot.SnapshotAssembler;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.leader.Progress;
 import io.millrace.partition.raft.leader.LeaderState;
+import io.millrace.partition.raft.leader.Progress;
+import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.message.Message.InstallSnapshot;
 import io.millrace.partition.raft.message.Message.SnapshotReceived;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.snapshot.SnapshotAssembler;
+import io.millrace.partition.raft.snapshot.SnapshotCodec;
 
 /**
  * Log compaction (§5): truncates the log prefix, and sends a snapshot to a follower that needs truncated entries.

@@ -20,7 +20,8 @@ public final class JournalFreeSpace {
      */
     static void check(long freeBytes) throws IOException {
         if (freeBytes < BYTES_MIN) {
-            throw new IOException("No space left on device: " + ByteSize.format(freeBytes) + " are free, but the journal requires at least " + ByteSize.format(BYTES_MIN));
+            throw new IOException("No space left on device: " + ByteSize.format(freeBytes)
+                    + " are free, but the journal requires at least " + ByteSize.format(BYTES_MIN));
         }
     }
 }

@@ -1,12 +1,12 @@
 package io.millrace.partition.raft.leader;
 
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.membership.ReassignmentPlanner;
-import io.millrace.partition.raft.membership.MembershipChange;
 import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.membership.MembershipChange;
+import io.millrace.partition.raft.membership.ReassignmentPlanner;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
 import java.util.Optional;
@@ -104,19 +104,20 @@ public final class ConfChangePlanner {
     private Optional<ReassignmentPlanner.Step> nextReassignmentStep(Membership membership, long nowMillis) {
         return target.isEmpty()
                 ? Optional.empty()
-                : ReassignmentPlanner.next(membership, self, target, targetLearners != null, new ReassignmentPlanner.Peers() {
-                    @Override
-                    public boolean hasCaughtUp(NodeId node) {
-                        return ConfChangePlanner.this.hasCaughtUp(membership, node, nowMillis);
-                    }
+                : ReassignmentPlanner.next(
+                        membership, self, target, targetLearners != null, new ReassignmentPlanner.Peers() {
+                            @Override
+                            public boolean hasCaughtUp(NodeId node) {
+                                return ConfChangePlanner.this.hasCaughtUp(membership, node, nowMillis);
+                            }
 
-                    @Override
-                    public boolean isSilent(NodeId node) {
-                        Progress progress = peers.get(node);
-                        return progress == null
-                                || !progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMax());
-                    }
-                });
+                            @Override
+                            public boolean isSilent(NodeId node) {
+                                Progress progress = peers.get(node);
+                                return progress == null
+                                        || !progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMax());
+                            }
+                        });
     }
 
     /** Sets the target voters, which are to become the only members. */
@@ -152,7 +153,8 @@ public final class ConfChangePlanner {
     boolean hasPendingChange(Membership membership, boolean leaderCorrupt, long nowMillis) {
         return next(membership, leaderCorrupt, nowMillis).isPresent()
                 || !isAtTarget(membership)
-                || membership.learners().stream().anyMatch(node -> membership.has(node, Membership.MemberType.RETURNING));
+                || membership.learners().stream()
+                        .anyMatch(node -> membership.has(node, Membership.MemberType.RETURNING));
     }
 
     private boolean isAtTarget(Membership membership) {

@@ -1,16 +1,16 @@
 package io.millrace.partition.raft.leader;
 
-import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.TransferRejection;
-import io.millrace.partition.raft.message.ReadOutcome;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.membership.Quorum;
-import io.millrace.partition.raft.membership.MembershipChange;
 import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.membership.MembershipChange;
+import io.millrace.partition.raft.membership.Quorum;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.raft.message.TransferRejection;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.TermHistory;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -47,6 +47,7 @@ public final class LeaderState {
 
     private final ReadIndexQueue reads;
     private long quorumCheckMillis;
+
     public LeaderState(
             NodeId self,
             long term,
@@ -122,7 +123,8 @@ public final class LeaderState {
     public void maybeTransferLeadership(long nowMillis, long commitIndex, long durableIndex, Output.Builder out) {
         boolean isSlow = transferPolicy.isDiskTooSlow(nowMillis, commitIndex, durableIndex);
         if (logCorrupt) {
-            maybeStartTransfer(transferPolicy.selectHealthyTarget(nowMillis, commitIndex, votingPeers()), nowMillis, out);
+            maybeStartTransfer(
+                    transferPolicy.selectHealthyTarget(nowMillis, commitIndex, votingPeers()), nowMillis, out);
         }
         // Even if no voter has an intact log, two corrupt members may together have all entries that a third one needs.
         if (isSlow || cannotServe) {
@@ -239,7 +241,8 @@ public final class LeaderState {
             planner.transferTargets(membership, nowMillis).ifPresent(wanted -> {
                 NavigableMap<NodeId, Progress> candidates = votingPeers();
                 candidates.keySet().retainAll(wanted);
-                maybeStartTransfer(transferPolicy.selectHealthyTarget(nowMillis, commitIndex, candidates), nowMillis, out);
+                maybeStartTransfer(
+                        transferPolicy.selectHealthyTarget(nowMillis, commitIndex, candidates), nowMillis, out);
             });
         }
     }
@@ -416,7 +419,8 @@ public final class LeaderState {
     }
 
     public void rejectPendingReads(Output.Builder out) {
-        reads.removeAll().forEach(read -> completeRead(read, new ReadOutcome.Rejected(ReadOutcome.Reason.NOT_LEADER), out));
+        reads.removeAll()
+                .forEach(read -> completeRead(read, new ReadOutcome.Rejected(ReadOutcome.Reason.NOT_LEADER), out));
     }
 
     private void completeRead(ReadIndexQueue.Read read, ReadOutcome outcome, Output.Builder out) {
@@ -473,7 +477,8 @@ public final class LeaderState {
         TreeSet<NodeId> active = new TreeSet<>();
         active.add(self);
         peers.forEach((peer, progress) -> {
-            if (countsForQuorum(peer, progress) && nowMillis - progress.lastActiveMillis() <= settings.silenceMillisMax()) {
+            if (countsForQuorum(peer, progress)
+                    && nowMillis - progress.lastActiveMillis() <= settings.silenceMillisMax()) {
                 active.add(peer);
             }
         });

@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.leader;
 
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.Map;
@@ -97,7 +97,9 @@ final class LeaderTransferPolicy {
     Optional<NodeId> selectHealthyTarget(long nowMillis, long commitIndex, NavigableMap<NodeId, Progress> voters) {
         return nowMillis < retryAtMillis
                 ? Optional.empty()
-                : recordAttempt(nowMillis, bestCandidate(nowMillis, commitIndex, voters, progress -> !progress.isRebuildRequested()));
+                : recordAttempt(
+                        nowMillis,
+                        bestCandidate(nowMillis, commitIndex, voters, progress -> !progress.isRebuildRequested()));
     }
 
     private Optional<NodeId> bestCandidate(

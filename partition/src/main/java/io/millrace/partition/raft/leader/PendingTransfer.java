@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.leader;
 
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
 
 /**
  * A leadership transfer in progress (§3.10). The leader stops accepting proposals, brings the target up to date, and

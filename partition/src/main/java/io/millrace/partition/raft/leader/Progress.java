@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.leader;
 
-import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.ArrayDeque;
 import java.util.OptionalLong;
 
@@ -163,7 +163,9 @@ public final class Progress {
 
     /** Returns the time since the last response, or empty if this leader has never received one. */
     OptionalLong sinceLastResponseMillis(long nowMillis) {
-        return lastResponseMillis == NEVER_MILLIS ? OptionalLong.empty() : OptionalLong.of(nowMillis - lastResponseMillis);
+        return lastResponseMillis == NEVER_MILLIS
+                ? OptionalLong.empty()
+                : OptionalLong.of(nowMillis - lastResponseMillis);
     }
 
     /**

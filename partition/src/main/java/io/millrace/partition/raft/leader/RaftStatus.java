@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.leader;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Role;
 import java.util.Collections;
 import java.util.NavigableMap;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.leader;
 
-import io.millrace.partition.raft.model.RaftSettings;
 import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;

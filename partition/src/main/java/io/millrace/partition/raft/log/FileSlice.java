@@ -48,7 +48,12 @@ public final class FileSlice implements FrameTail, Closeable {
     }
 
     private FileSlice(
-            LogReader log, Segment segment, List<Range> ranges, long baseOffset, long nextOffset, AtomicBoolean openFailed) {
+            LogReader log,
+            Segment segment,
+            List<Range> ranges,
+            long baseOffset,
+            long nextOffset,
+            AtomicBoolean openFailed) {
         this.openFailed = openFailed;
         this.log = log;
         this.segment = segment;

@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;

@@ -16,7 +16,8 @@ public final class LogCorruptedException extends IOException {
     private final long index;
 
     LogCorruptedException(Storage storage, String file, long position, long index, String detail) {
-        super("The log in " + storage + " is damaged: " + file + " at byte " + position + ", entry " + index + ": " + detail + ". This data had been flushed, so a crash cannot be the cause; check the disk.");
+        super("The log in " + storage + " is damaged: " + file + " at byte " + position + ", entry " + index + ": "
+                + detail + ". This data had been flushed, so a crash cannot be the cause; check the disk.");
         this.file = file;
         this.position = position;
         this.index = index;

@@ -1,6 +1,5 @@
 package io.millrace.partition.raft.log;
 
-
 import io.millrace.partition.raft.log.storage.DiskReadException;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;

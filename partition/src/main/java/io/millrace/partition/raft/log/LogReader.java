@@ -1,17 +1,17 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.log.storage.BufferPool;
-import io.millrace.partition.raft.log.segment.SparseIndex;
-import io.millrace.partition.raft.log.segment.SegmentScan;
-import io.millrace.partition.raft.log.segment.SegmentIndex;
-import io.millrace.partition.raft.log.segment.SegmentHeader;
-import io.millrace.partition.raft.log.segment.Segment;
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.segment.FrameVerifier;
 import io.millrace.partition.raft.log.segment.FrameReader;
+import io.millrace.partition.raft.log.segment.FrameVerifier;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.segment.Segment;
+import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.segment.SegmentIndex;
+import io.millrace.partition.raft.log.segment.SegmentScan;
+import io.millrace.partition.raft.log.segment.SparseIndex;
+import io.millrace.partition.raft.log.storage.BufferPool;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import java.io.IOException;
@@ -109,7 +109,8 @@ final class LogReader {
                 return view.nextOffset();
             }
             if (index > view.last().index()) {
-                throw new IllegalArgumentException("entry " + index + " is beyond the end of the log at " + view.last());
+                throw new IllegalArgumentException(
+                        "entry " + index + " is beyond the end of the log at " + view.last());
             }
             Segment following = view.segments().get(view.segmentOf(index + 1));
             if (following.firstIndex() == index + 1) {
@@ -366,7 +367,8 @@ final class LogReader {
 
     private void checkNotBeforeStart(long index, LogView view) throws EntriesUnavailableException {
         if (index < view.firstIndex()) {
-            throw new EntriesUnavailableException("Entry " + index + " is no longer in the log in " + storage + "; the first entry is " + view.firstIndex());
+            throw new EntriesUnavailableException("Entry " + index + " is no longer in the log in " + storage
+                    + "; the first entry is " + view.firstIndex());
         }
     }
 

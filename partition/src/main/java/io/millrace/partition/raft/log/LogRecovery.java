@@ -1,18 +1,18 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.log.storage.BufferPool;
-import io.millrace.partition.raft.log.segment.SparseIndex;
-import io.millrace.partition.raft.log.segment.SegmentWriter;
-import io.millrace.partition.raft.log.segment.SegmentScan;
-import io.millrace.partition.raft.log.segment.SegmentIndex;
-import io.millrace.partition.raft.log.segment.SegmentHeader;
-import io.millrace.partition.raft.log.segment.Segment;
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.segment.FrameReader;
 import io.millrace.partition.raft.log.segment.EntryFrame;
+import io.millrace.partition.raft.log.segment.FrameReader;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.segment.Segment;
+import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.segment.SegmentIndex;
+import io.millrace.partition.raft.log.segment.SegmentScan;
+import io.millrace.partition.raft.log.segment.SegmentWriter;
+import io.millrace.partition.raft.log.segment.SparseIndex;
+import io.millrace.partition.raft.log.storage.BufferPool;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotCodec;
@@ -178,7 +178,12 @@ final class LogRecovery {
             SegmentHeader header = readHeader(name);
             long firstIndex = firstIndexIn(name);
             if (header != null && header.firstIndex() != firstIndex) {
-                throw corrupted(name, 0, firstIndex, "the segment header has first index " + header.firstIndex() + ", which does not match the file name");
+                throw corrupted(
+                        name,
+                        0,
+                        firstIndex,
+                        "the segment header has first index " + header.firstIndex()
+                                + ", which does not match the file name");
             }
             if (header != null) {
                 headers.add(header);
@@ -257,7 +262,8 @@ final class LogRecovery {
                             header.fileName(),
                             segment.end(),
                             segment.last().index() + 1,
-                            "the segment ends at " + segment.last() + ", but the next segment starts after " + next.previous() + (scan.problem().isEmpty() ? "" : "; found " + scan.problem()));
+                            "the segment ends at " + segment.last() + ", but the next segment starts after "
+                                    + next.previous() + (scan.problem().isEmpty() ? "" : "; found " + scan.problem()));
                 }
                 segment.toIndex(sparse).write(storage, header.firstIndex());
             }
@@ -296,7 +302,8 @@ final class LogRecovery {
         SegmentScan scan = SegmentScan.run(file, segment, sparse, truncatedFrom, size, settings, offsets);
         long expected = segment.last().index() + 1;
         if (scan.provenDurable() >= expected) {
-            throw corrupted(header.fileName(), segment.end(), expected, "the log ends before its recorded durable index");
+            throw corrupted(
+                    header.fileName(), segment.end(), expected, "the log ends before its recorded durable index");
         }
         boolean needsTruncation = expected == truncatedFrom || !isTailZero(scan, header, segment, expected);
         SegmentWriter writer = new SegmentWriter(file, segment, size);
@@ -337,7 +344,8 @@ final class LogRecovery {
                     header.fileName(),
                     segment.end(),
                     expected,
-                    "found " + scan.problem() + ", but the frame at byte " + tail.proofPosition().getAsLong() + " shows that this entry was durable");
+                    "found " + scan.problem() + ", but the frame at byte "
+                            + tail.proofPosition().getAsLong() + " shows that this entry was durable");
         }
         return tail.isZero();
     }

@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.log.segment.Segment;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.segment.SegmentSummary;
 import java.util.List;
 import java.util.OptionalLong;
 
@@ -21,7 +21,8 @@ public record Retention(long maxAgeMillis, long maxBytes) {
     public Retention {
         if (maxAgeMillis < 1 || maxBytes < 0) {
             throw new IllegalArgumentException(
-                    "retention time must be positive and retention size must not be negative, but they are " + maxAgeMillis + " ms and " + maxBytes + " bytes");
+                    "retention time must be positive and retention size must not be negative, but they are "
+                            + maxAgeMillis + " ms and " + maxBytes + " bytes");
         }
     }
 

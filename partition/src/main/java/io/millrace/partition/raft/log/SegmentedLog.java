@@ -1,24 +1,24 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.log.segment.SparseIndex;
-import io.millrace.partition.raft.log.segment.SegmentWriter;
-import io.millrace.partition.raft.log.segment.SegmentSummary;
-import io.millrace.partition.raft.log.segment.SegmentScan;
-import io.millrace.partition.raft.log.segment.SegmentIndex;
-import io.millrace.partition.raft.log.segment.SegmentHeader;
-import io.millrace.partition.raft.log.segment.Segment;
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.EntryFrame;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.segment.Segment;
+import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.segment.SegmentIndex;
+import io.millrace.partition.raft.log.segment.SegmentScan;
+import io.millrace.partition.raft.log.segment.SegmentSummary;
+import io.millrace.partition.raft.log.segment.SegmentWriter;
+import io.millrace.partition.raft.log.segment.SparseIndex;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.TermStart;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotCodec;
-import io.millrace.partition.raft.model.TermStart;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -274,8 +274,7 @@ public final class SegmentedLog implements Closeable {
         try {
             return SnapshotFile.read(storage, SnapshotFile.nameOf(position));
         } catch (NoSuchFileException deletedConcurrently) {
-            throw new EntriesUnavailableException(
-                    "The log in " + storage + " no longer starts at " + position);
+            throw new EntriesUnavailableException("The log in " + storage + " no longer starts at " + position);
         }
     }
 
@@ -532,8 +531,8 @@ public final class SegmentedLog implements Closeable {
         try {
             SparseIndex sparse = reader.sparseOf(old, file);
             shortened = old.prefixBefore(sparse.floorOfIndex(index), sparse);
-            SegmentScan scan =
-                    SegmentScan.run(file, shortened, shortened.activeSparseIndex(), index, old.end(), settings, offsets);
+            SegmentScan scan = SegmentScan.run(
+                    file, shortened, shortened.activeSparseIndex(), index, old.end(), settings, offsets);
             if (shortened.last().index() != index - 1) {
                 throw new LogCorruptedException(
                         storage,

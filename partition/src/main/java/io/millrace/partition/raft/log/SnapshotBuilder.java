@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.log;
 
 import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.MembershipCodec;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.membership.MembershipCodec;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotCodec;
@@ -32,7 +32,8 @@ public final class SnapshotBuilder {
      *     concurrently
      * @throws LogCorruptedException if the data on disk is corrupt
      */
-    public static Snapshot build(SegmentedLog log, LogPosition position, Configuration bootstrap, StateMachine stateMachine)
+    public static Snapshot build(
+            SegmentedLog log, LogPosition position, Configuration bootstrap, StateMachine stateMachine)
             throws IOException {
         Configuration configuration = bootstrap;
         LogPosition at = log.start();
@@ -61,7 +62,8 @@ public final class SnapshotBuilder {
                 new Snapshot(position, log.nextOffsetAt(position.index()), configuration, stateMachine.snapshot());
         long sizeBytes = snapshot.state().sizeBytes();
         if (sizeBytes > Snapshot.STATE_BYTES_MAX) {
-            throw new IOException("the snapshot at " + position + " is too large to send to followers: " + sizeBytes + " bytes; the limit is " + Snapshot.STATE_BYTES_MAX + ". The log prefix is not truncated");
+            throw new IOException("the snapshot at " + position + " is too large to send to followers: " + sizeBytes
+                    + " bytes; the limit is " + Snapshot.STATE_BYTES_MAX + ". The log prefix is not truncated");
         }
         return snapshot;
     }

@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;

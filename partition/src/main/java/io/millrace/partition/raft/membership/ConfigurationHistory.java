@@ -1,9 +1,9 @@
 package io.millrace.partition.raft.membership;
 
-import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.model.Invariant;
-import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.Invariant;
+import io.millrace.partition.raft.model.TermHistory;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

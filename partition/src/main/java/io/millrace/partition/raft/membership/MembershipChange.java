@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.membership;
 
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.Optional;
 
 /** A change of a single member, which guarantees that the old and the new majorities overlap (§4.1). */

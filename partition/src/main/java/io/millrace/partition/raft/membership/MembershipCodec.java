@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.membership;
 
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.membership.Membership.Member;
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
 import java.util.TreeMap;
 
 /**
@@ -21,7 +21,8 @@ public final class MembershipCodec {
     private MembershipCodec() {}
 
     public static Payload encode(Membership membership) {
-        byte[] bytes = new byte[HEADER_BYTES + MEMBER_BYTES * membership.members().size()];
+        byte[] bytes =
+                new byte[HEADER_BYTES + MEMBER_BYTES * membership.members().size()];
         bytes[0] = VERSION;
         put(bytes, 1, 4, membership.members().size());
         int at = HEADER_BYTES;
@@ -46,7 +47,8 @@ public final class MembershipCodec {
         }
         long count = get(bytes, 1, 4);
         if (bytes.length != HEADER_BYTES + count * MEMBER_BYTES) {
-            throw new IllegalArgumentException("member count " + count + " does not match the payload size: " + payload);
+            throw new IllegalArgumentException(
+                    "member count " + count + " does not match the payload size: " + payload);
         }
         TreeMap<NodeId, Member> members = new TreeMap<>();
         for (int at = HEADER_BYTES; at < bytes.length; at += MEMBER_BYTES) {

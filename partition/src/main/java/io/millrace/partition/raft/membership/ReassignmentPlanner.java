@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.membership;
 
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.Comparator;
 import java.util.NavigableSet;
 import java.util.Optional;
@@ -147,7 +147,8 @@ public final class ReassignmentPlanner {
     private Optional<Step> leadershipTransfer() {
         boolean mustLeave = !target.contains(leader) && hasSurplusVoter();
         boolean isLast = surplusVoters().allMatch(leader::equals);
-        boolean hasCandidate = current.voters().stream().anyMatch(node -> target.contains(node) && peers.hasCaughtUp(node));
+        boolean hasCandidate =
+                current.voters().stream().anyMatch(node -> target.contains(node) && peers.hasCaughtUp(node));
         return mustLeave && isLast && hasCandidate ? Optional.of(new TransferLeadership()) : Optional.empty();
     }
 

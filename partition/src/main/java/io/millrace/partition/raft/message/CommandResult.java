@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.message;
 
-import io.millrace.partition.raft.membership.ChangeRejection;
 import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.membership.ChangeRejection;
 
 /** The result of an {@link Input} that requests a membership change or a leadership transfer. */
 public sealed interface CommandResult {

@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.message;
 
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.membership.ConfigurationHistory;
 import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.ConfigurationHistory;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.List;
 import java.util.Optional;
 

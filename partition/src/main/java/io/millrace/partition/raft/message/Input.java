@@ -1,12 +1,12 @@
 package io.millrace.partition.raft.message;
 
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.membership.ReassignmentPlanner;
-import io.millrace.partition.raft.membership.MembershipChange;
 import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.membership.MembershipChange;
+import io.millrace.partition.raft.membership.ReassignmentPlanner;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
 import java.util.List;
 import java.util.Set;
 

@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.message;
 
-import io.millrace.partition.raft.snapshot.SnapshotId;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.SnapshotId;
 import java.util.List;
 
 /**

@@ -1,11 +1,11 @@
 package io.millrace.partition.raft.message;
 
-import io.millrace.partition.raft.snapshot.Snapshot;
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.raft.snapshot.Snapshot;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

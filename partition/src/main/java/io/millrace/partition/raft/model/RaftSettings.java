@@ -46,17 +46,22 @@ public record RaftSettings(
         if (heartbeatMillis < 1
                 || electionTimeoutMillisMin <= heartbeatMillis
                 || electionTimeoutMillisMax < electionTimeoutMillisMin) {
-            throw new IllegalArgumentException("expected heartbeat < minimum election timeout <= maximum election timeout, but they are " + heartbeatMillis + ", " + electionTimeoutMillisMin + " and " + electionTimeoutMillisMax + " ms");
+            throw new IllegalArgumentException(
+                    "expected heartbeat < minimum election timeout <= maximum election timeout, but they are "
+                            + heartbeatMillis + ", " + electionTimeoutMillisMin + " and " + electionTimeoutMillisMax
+                            + " ms");
         }
         if (commitNoticeMillis < 0 || appendBytesMax < 1 || inflightBytesMax < 1 || inflightMessagesMax < 1) {
             throw new IllegalArgumentException("limits must be positive");
         }
         if (quiesceAfterMillis < 0 || leaderSilenceTimeoutMillis < 0) {
             throw new IllegalArgumentException(
-                    "the quiescence delay and the leader silence timeout must not be negative, but they are " + quiesceAfterMillis + " and " + leaderSilenceTimeoutMillis + " ms");
+                    "the quiescence delay and the leader silence timeout must not be negative, but they are "
+                            + quiesceAfterMillis + " and " + leaderSilenceTimeoutMillis + " ms");
         }
         if (readLeaseMillis < 0 || readLeaseMillis > electionTimeoutMillisMin - electionTimeoutMillisMin / 10) {
-            throw new IllegalArgumentException("the read lease of " + readLeaseMillis + " ms must be between 0 and 90% of the minimum election timeout");
+            throw new IllegalArgumentException("the read lease of " + readLeaseMillis
+                    + " ms must be between 0 and 90% of the minimum election timeout");
         }
     }
 

@@ -109,7 +109,8 @@ public final class TermHistory {
         Invariant.check(entry.index() == lastIndex + 1, "entry %s does not follow %s", entry.index(), lastIndex);
         long lastTerm =
                 starts.isEmpty() ? start.term() : starts.get(starts.size() - 1).term();
-        Invariant.check(entry.term() >= lastTerm, "term %s is lower than the preceding term %s", entry.term(), lastTerm);
+        Invariant.check(
+                entry.term() >= lastTerm, "term %s is lower than the preceding term %s", entry.term(), lastTerm);
         if (starts.isEmpty() || entry.term() > lastTerm) {
             starts.add(new TermStart(entry.term(), entry.index()));
         }
@@ -117,7 +118,10 @@ public final class TermHistory {
     }
 
     public void truncateFrom(long index) {
-        Invariant.check(index > start.index() && index <= lastIndex, "cannot truncate from index %s, which is not in the log", index);
+        Invariant.check(
+                index > start.index() && index <= lastIndex,
+                "cannot truncate from index %s, which is not in the log",
+                index);
         while (!starts.isEmpty() && starts.get(starts.size() - 1).firstIndex() >= index) {
             starts.remove(starts.size() - 1);
         }

@@ -1,6 +1,5 @@
 package io.millrace.partition.raft.routing;
 
-
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 

@@ -74,7 +74,8 @@ final class CatchUpThrottle {
         }
         waiting.put(to, delayed);
         long millis = delayed.aheadBytes() * 1_000 / bytesPerSecond;
-        timers.startSingleTimer(to, delayed.command(), Duration.ofMillis(Math.min(millis + 1, RECHECK_INTERVAL_MILLIS)));
+        timers.startSingleTimer(
+                to, delayed.command(), Duration.ofMillis(Math.min(millis + 1, RECHECK_INTERVAL_MILLIS)));
         return true;
     }
 

@@ -41,7 +41,11 @@ final class DataLossDetector {
      * @param incarnations supplies a random incarnation
      */
     static Optional<HardState> replacementHardState(
-            HardState journal, LogState logState, LogPosition last, boolean isBootstrapMember, LongSupplier incarnations) {
+            HardState journal,
+            LogState logState,
+            LogPosition last,
+            boolean isBootstrapMember,
+            LongSupplier incarnations) {
         boolean journalIsEmpty = journal.equals(HardState.INITIAL);
         boolean journalIsTruncated = last.term() > journal.term();
         boolean isComplete = journalIsEmpty

@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.log.storage.OutOfSpace;
 import akka.actor.typed.ActorSystem;
+import io.millrace.partition.raft.log.storage.OutOfSpace;
 
 /**
  * Published on the event stream when a journal write fails because the disk is full. Later writes may not be durable,

@@ -1,16 +1,16 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.log.cache.CachedLog;
-import io.millrace.partition.raft.log.LogCorruption;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.raft.log.cache.CachedLog;
 import io.millrace.partition.raft.message.Input;
 import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.core.RaftCore;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -73,7 +73,9 @@ final class LogSender {
     /** Sends entries. Returns the result if they were sent from the cache; otherwise the result follows in an event. */
     Optional<Input> send(Output.Replicate request) {
         boolean isRecent = log.isCached(request.firstIndex());
-        return throttle.mustWait(request.to(), isRecent, new SendEntries(request)) ? Optional.empty() : readAndSend(request);
+        return throttle.mustWait(request.to(), isRecent, new SendEntries(request))
+                ? Optional.empty()
+                : readAndSend(request);
     }
 
     void send(Output.SendSnapshot request) {
@@ -90,7 +92,8 @@ final class LogSender {
         } else if (event instanceof SendEntries delayed
                 && throttle.mayProceed(delayed.request().to(), delayed)) {
             return readAndSend(delayed.request());
-        } else if (event instanceof SendSnapshotChunk delayed && throttle.mayProceed(delayed.request().to(), delayed)) {
+        } else if (event instanceof SendSnapshotChunk delayed
+                && throttle.mayProceed(delayed.request().to(), delayed)) {
             readAndSend(delayed.request());
         }
         return Optional.empty();
@@ -102,7 +105,8 @@ final class LogSender {
         if (entries.isDone() && !entries.isCompletedExceptionally()) {
             return Optional.of(send(request, entries.join()));
         }
-        actor.pipeToSelf(entries, (read, failure) -> new EntriesRead(request, read == null ? List.of() : read, failure));
+        actor.pipeToSelf(
+                entries, (read, failure) -> new EntriesRead(request, read == null ? List.of() : read, failure));
         return Optional.empty();
     }
 
@@ -141,7 +145,8 @@ final class LogSender {
     }
 
     private void reportCorruption(@Nullable Throwable failure) {
-        LogCorruption.find(failure).ifPresent(problem -> actor.getSelf().tell(new RaftCommand.ReportCorruption(problem)));
+        LogCorruption.find(failure)
+                .ifPresent(problem -> actor.getSelf().tell(new RaftCommand.ReportCorruption(problem)));
     }
 
     private Input send(Output.Replicate request, List<Entry> entries) {

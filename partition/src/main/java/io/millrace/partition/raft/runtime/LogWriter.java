@@ -1,6 +1,5 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.log.storage.OutOfSpace;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
@@ -11,6 +10,7 @@ import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.storage.OutOfSpace;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
@@ -66,7 +66,8 @@ final class LogWriter extends AbstractBehavior<LogWriter.Command> {
     }
 
     /** Entry types that follow the flush policy. All others are always fsynced. */
-    private static final Set<EntryType> POLICY_FLUSHED_TYPES = EnumSet.of(EntryType.DATA, EntryType.DIGEST, EntryType.TIME);
+    private static final Set<EntryType> POLICY_FLUSHED_TYPES =
+            EnumSet.of(EntryType.DATA, EntryType.DIGEST, EntryType.TIME);
 
     private enum Flush implements Command {
         INSTANCE

@@ -1,12 +1,12 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.transport.RaftMessageCodec;
-import io.millrace.partition.raft.routing.ReplicaId;
 import akka.actor.typed.ActorRef;
-import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.transport.RaftMessageCodec;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -90,7 +90,8 @@ final class PeerMessenger {
             return;
         }
         PeerLocation peer = recentLocation(message.to());
-        if (peer != null && context.connections().send(peer.address(), group, () -> RaftMessageCodec.toBuffers(message))) {
+        if (peer != null
+                && context.connections().send(peer.address(), group, () -> RaftMessageCodec.toBuffers(message))) {
             return;
         }
         PeerMessage envelope = new PeerMessage(context.clusterId().get(), selfRef, message);
@@ -104,7 +105,11 @@ final class PeerMessenger {
     /** Returns the member's location, or null if it has been silent long enough that its broker may have restarted. */
     private @Nullable PeerLocation recentLocation(NodeId member) {
         PeerLocation peer = locations.get(member);
-        return peer != null && nowMillis() - peer.lastContactMillis() < context.raft().silenceMillisMax() ? peer : null;
+        return peer != null
+                        && nowMillis() - peer.lastContactMillis()
+                                < context.raft().silenceMillisMax()
+                ? peer
+                : null;
     }
 
     private long nowMillis() {

@@ -1,6 +1,5 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.log.LogCorruption;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.DispatcherSelector;
@@ -19,15 +18,16 @@ import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.Recovery;
 import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
+import io.millrace.partition.raft.log.LogCorruption;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SnapshotBuilder;
 import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.message.Message.PreVoteRequest;
-import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.runtime.DataLossDetector.LogState;
 import java.io.IOException;
 import java.security.SecureRandom;
@@ -350,20 +350,22 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         CompletableFuture<Configuration> last = CompletableFuture.supplyAsync(
                 () -> {
                     try {
-                        return SnapshotBuilder.latestConfiguration(log, Configuration.bootstrap(group.bootstrapMembership()));
+                        return SnapshotBuilder.latestConfiguration(
+                                log, Configuration.bootstrap(group.bootstrapMembership()));
                     } catch (IOException e) {
                         throw new CompletionException(e);
                     }
                 },
-                actor.getSystem().dispatchers().lookup(DispatcherSelector.fromConfig(ReplicaContext.SNAPSHOT_DISPATCHER)));
+                actor.getSystem()
+                        .dispatchers()
+                        .lookup(DispatcherSelector.fromConfig(ReplicaContext.SNAPSHOT_DISPATCHER)));
         actor.pipeToSelf(last, (found, failure) -> new ConfigurationRead(replacement, opened, found, failure));
     }
 
     private Effect<TermAndVote, TermAndVote> recoverFromLog(ConfigurationRead read) {
         Configuration last = read.last();
         if (last == null) {
-            return fail(
-                    new LogWriter.Failed("has lost its journal and cannot read its log: " + read.failure(), false));
+            return fail(new LogWriter.Failed("has lost its journal and cannot read its log: " + read.failure(), false));
         }
         Set<NodeId> voters = last.membership().voters();
         if (!voters.contains(group.self()) || voters.size() > 2) {

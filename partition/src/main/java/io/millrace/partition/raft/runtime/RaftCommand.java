@@ -1,11 +1,11 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.protocol.FlushPolicy;
 import java.util.Set;
 

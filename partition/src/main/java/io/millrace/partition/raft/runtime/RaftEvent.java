@@ -1,9 +1,9 @@
 package io.millrace.partition.raft.runtime;
 
 import io.millrace.partition.raft.log.cache.ReplicaLog;
-import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.Role;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import java.util.List;

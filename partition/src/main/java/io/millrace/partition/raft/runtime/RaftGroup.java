@@ -1,12 +1,12 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.routing.ReplicaId;
-import java.io.IOException;
-import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.snapshot.StateMachine;
+import java.io.IOException;
 import java.util.function.Supplier;
 
 /**

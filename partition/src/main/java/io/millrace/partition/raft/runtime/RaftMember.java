@@ -1,29 +1,29 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.transport.RaftMessageCodec;
-import io.millrace.partition.raft.log.cache.CachedLog;
-import io.millrace.partition.raft.log.LogCorruption;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
 import akka.persistence.typed.javadsl.Effect;
 import akka.persistence.typed.javadsl.EffectFactories;
-import io.millrace.partition.raft.transport.FrameReceiver;
-import io.millrace.partition.raft.log.SegmentedLog;
-import io.millrace.partition.raft.message.CommandResult;
-import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.message.Output;
 import io.millrace.partition.raft.core.RaftCore;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.log.cache.CachedLog;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.CommandResult;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.model.TermHistory;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.transport.FrameReceiver;
+import io.millrace.partition.raft.transport.RaftMessageCodec;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -47,7 +47,8 @@ final class RaftMember {
 
     private record FromConnection(String address, ByteBuffer frame) implements RaftCommand.Internal {}
 
-    private record SnapshotBuilt(@Nullable Snapshot snapshot, @Nullable Throwable failure) implements RaftCommand.Internal {}
+    private record SnapshotBuilt(@Nullable Snapshot snapshot, @Nullable Throwable failure)
+            implements RaftCommand.Internal {}
 
     private record PeerDisconnected(String address) implements RaftCommand.Internal {}
 
@@ -158,7 +159,8 @@ final class RaftMember {
                 !group.id().isMetadata(),
                 context.raft().electionTimeoutMillisMax());
         this.sender = new LogSender(actor, timers, group, context, core, log, peers);
-        context.openLogs().register(group.id(), opened, problem -> self.tell(new RaftCommand.ReportCorruption(problem)));
+        context.openLogs()
+                .register(group.id(), opened, problem -> self.tell(new RaftCommand.ReportCorruption(problem)));
         owner.tell(new RaftEvent.Started(log, opened.lastPosition().index(), opened.nextOffset(), found.start()));
         schedule(core.deadlineMillis());
     }
@@ -292,8 +294,11 @@ final class RaftMember {
     private Effect<TermAndVote, TermAndVote> onMessage(Message message) {
         // Ignore granted pre-votes while waiting for an election permit. Other groups go first, and this member retries
         // later.
-        boolean isLate = message instanceof Message.PreVoteResponse response && response.granted() && electionPermit.isWaiting();
-        return isLate || isTransferToFullDisk(message) ? none() : step(new Input.Received(dropEntriesIfDiskFull(message)));
+        boolean isLate =
+                message instanceof Message.PreVoteResponse response && response.granted() && electionPermit.isWaiting();
+        return isLate || isTransferToFullDisk(message)
+                ? none()
+                : step(new Input.Received(dropEntriesIfDiskFull(message)));
     }
 
     /**
@@ -409,7 +414,8 @@ final class RaftMember {
         } else {
             onPrefixTruncationDone();
             actor.getLog().warn("{} cannot truncate its log prefix", group.id(), built.failure());
-            LogCorruption.find(built.failure()).ifPresent(problem -> actor.getSelf().tell(new RaftCommand.ReportCorruption(problem)));
+            LogCorruption.find(built.failure())
+                    .ifPresent(problem -> actor.getSelf().tell(new RaftCommand.ReportCorruption(problem)));
         }
         return none();
     }
@@ -508,10 +514,15 @@ final class RaftMember {
         transferring = core.isTransferring();
         if (transferring && !wasTransferring && transfer == null) {
             if (isLeaving) {
-                actor.getLog().info("{} is transferring leadership because it is being reassigned to other brokers", group.id());
+                actor.getLog()
+                        .info(
+                                "{} is transferring leadership because it is being reassigned to other brokers",
+                                group.id());
             } else {
                 actor.getLog()
-                        .warn("{} is transferring leadership because its disk is lagging or unfit for a leader", group.id());
+                        .warn(
+                                "{} is transferring leadership because its disk is lagging or unfit for a leader",
+                                group.id());
             }
         } else if (!transferring && wasTransferring) {
             endTransfer();
@@ -523,7 +534,8 @@ final class RaftMember {
      * the restart.
      */
     private void quarantineLog() {
-        actor.getLog().warn("{} is quarantining its corrupted log and will be rebuilt from the other replicas", group.id());
+        actor.getLog()
+                .warn("{} is quarantining its corrupted log and will be rebuilt from the other replicas", group.id());
         quarantined = true;
         context.openLogs().unregister(group.id());
         writer.tell(LogWriter.Quarantine.INSTANCE);

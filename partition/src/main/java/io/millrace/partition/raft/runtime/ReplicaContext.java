@@ -1,15 +1,15 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.cache.OpenLogs;
-import io.millrace.partition.metrics.ReplicaMetrics;
-import io.millrace.partition.metrics.LedPartitions;
 import io.millrace.partition.hosting.Scrubber;
-import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.metrics.ReplicaMetrics;
 import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.cache.OpenLogs;
 import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.storage.Disk;
 import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.transport.PeerTransport;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 

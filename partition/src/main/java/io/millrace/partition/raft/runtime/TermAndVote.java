@@ -1,13 +1,13 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.serialization.JacksonSerializable;
-import io.millrace.partition.serialization.SerialName;
 import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.serialization.JacksonSerializable;
+import io.millrace.partition.serialization.SerialName;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -23,7 +23,11 @@ import org.jspecify.annotations.Nullable;
  */
 @SerialName("raft.hard-state")
 public record TermAndVote(
-        long term, @Nullable Integer vote, long incarnation, boolean recovering, @Nullable List<StoredConfiguration> configurations)
+        long term,
+        @Nullable Integer vote,
+        long incarnation,
+        boolean recovering,
+        @Nullable List<StoredConfiguration> configurations)
         implements JacksonSerializable {
 
     /** A configuration and the position of its log entry. */

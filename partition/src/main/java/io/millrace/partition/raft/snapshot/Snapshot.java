@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.snapshot;
 
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Payload;
 
 /**
  * A snapshot that replaces a truncated log prefix (§5). It holds the result of applying all entries up to a position.

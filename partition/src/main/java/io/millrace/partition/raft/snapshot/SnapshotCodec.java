@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.snapshot;
 
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.membership.MembershipCodec;
-import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.membership.MembershipCodec;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Payload;
 import java.util.zip.CRC32C;
 
 /**
@@ -31,8 +31,8 @@ public final class SnapshotCodec {
     public static Payload encode(Snapshot snapshot) {
         Payload membership = MembershipCodec.encode(snapshot.configuration().membership());
         Payload state = snapshot.state();
-        Writer writer =
-                new Writer(Math.toIntExact((long) HEADER_BYTES + membership.sizeBytes() + state.sizeBytes() + CRC_BYTES));
+        Writer writer = new Writer(
+                Math.toIntExact((long) HEADER_BYTES + membership.sizeBytes() + state.sizeBytes() + CRC_BYTES));
         writer.put(MAGIC, 4);
         writer.put(VERSION, 2);
         writer.put(snapshot.position());
@@ -65,7 +65,8 @@ public final class SnapshotCodec {
         long membershipBytes = get(bytes, HEADER_BYTES - 4, 4);
         long stateBytes = bytes.length - CRC_BYTES - HEADER_BYTES - membershipBytes;
         if (stateBytes < 0) {
-            throw new IllegalArgumentException("invalid membership length " + membershipBytes + " in snapshot: " + encoded);
+            throw new IllegalArgumentException(
+                    "invalid membership length " + membershipBytes + " in snapshot: " + encoded);
         }
         Membership membership = MembershipCodec.decode(Payload.wrap(bytes, HEADER_BYTES, (int) membershipBytes));
         return new Snapshot(

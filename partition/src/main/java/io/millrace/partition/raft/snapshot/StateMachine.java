@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.snapshot;
 
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.Payload;
 
 /**
  * The replicated state machine of a group. It must be deterministic, so that members that have applied the same entries

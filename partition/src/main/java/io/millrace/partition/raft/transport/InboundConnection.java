@@ -1,9 +1,9 @@
 package io.millrace.partition.raft.transport;
 
 import io.millrace.partition.raft.routing.GroupKey;
+import io.millrace.protocol.net.ChannelHandler;
 import io.millrace.protocol.net.FrameAssembler;
 import io.millrace.protocol.net.FrameHandler;
-import io.millrace.protocol.net.ChannelHandler;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;

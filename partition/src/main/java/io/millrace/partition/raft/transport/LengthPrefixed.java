@@ -35,7 +35,8 @@ public final class LengthPrefixed {
     private static int getLength(ByteBuffer from) {
         int length = from.getInt();
         if (length < 0 || length > from.remaining()) {
-            throw new IllegalArgumentException("Invalid length " + length + " with " + from.remaining() + " bytes left");
+            throw new IllegalArgumentException(
+                    "Invalid length " + length + " with " + from.remaining() + " bytes left");
         }
         return length;
     }

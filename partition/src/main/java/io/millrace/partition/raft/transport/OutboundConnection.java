@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.transport;
 
+import io.millrace.protocol.net.ChannelHandler;
 import io.millrace.protocol.net.EventLoop;
 import io.millrace.protocol.net.FrameWriter;
-import io.millrace.protocol.net.ChannelHandler;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.StandardSocketOptions;

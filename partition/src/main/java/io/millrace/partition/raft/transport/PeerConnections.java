@@ -2,8 +2,8 @@ package io.millrace.partition.raft.transport;
 
 import io.millrace.partition.raft.routing.GroupKey;
 import io.millrace.protocol.net.Acceptor;
-import io.millrace.protocol.net.EventLoop;
 import io.millrace.protocol.net.ChannelHandler;
+import io.millrace.protocol.net.EventLoop;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -124,11 +124,10 @@ public final class PeerConnections implements PeerTransport, Closeable {
         this.settings = settings;
         this.timing = timing;
         this.acceptor = acceptor;
-        this.loop = new EventLoop(
-                 new EventLoop.Tick(timing.tickMillis(), this::checkConnections), error -> LOG.atLevel(
-                                error instanceof Error ? Level.ERROR : Level.DEBUG)
-                        .setCause(error)
-                        .log("Closing a peer connection after an error"));
+        this.loop = new EventLoop(new EventLoop.Tick(timing.tickMillis(), this::checkConnections), error -> LOG.atLevel(
+                        error instanceof Error ? Level.ERROR : Level.DEBUG)
+                .setCause(error)
+                .log("Closing a peer connection after an error"));
         acceptor.register(loop, this::accept);
         loop.start("peer-links");
     }
@@ -250,7 +249,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
         } else if (peer.failingSinceMillis != WARNED && now - peer.failingSinceMillis > WARN_AFTER_MILLIS) {
             peer.failingSinceMillis = WARNED;
             LOG.warn(
-                    "Cannot connect to broker {} on its replication port {}. " + "Replication continues over the cluster port, which is slower",
+                    "Cannot connect to broker {} on its replication port {}. "
+                            + "Replication continues over the cluster port, which is slower",
                     name,
                     peer.address);
         }
@@ -291,7 +291,8 @@ public final class PeerConnections implements PeerTransport, Closeable {
 
     private void accept(SocketChannel accepted) throws IOException {
         ChannelHandler.enableKeepAlive(accepted);
-        InboundConnection connection = new InboundConnection(accepted, loop.readBuffer(), settings.frameBytesMax(), new InboundListener());
+        InboundConnection connection =
+                new InboundConnection(accepted, loop.readBuffer(), settings.frameBytesMax(), new InboundListener());
         loop.register(accepted, SelectionKey.OP_READ, connection);
         awaitingHandshake.put(connection, nowMillis());
     }

@@ -1,12 +1,12 @@
 package io.millrace.partition.raft.transport;
 
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.snapshot.SnapshotId;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -206,7 +206,8 @@ public final class RaftMessageCodec {
         long commitIndex = from.getLong();
         int count = from.getInt();
         if (count < 0 || count > from.remaining() / ENTRY_BYTES) {
-            throw new IllegalArgumentException("Invalid entry count " + count + " with " + from.remaining() + " bytes left");
+            throw new IllegalArgumentException(
+                    "Invalid entry count " + count + " with " + from.remaining() + " bytes left");
         }
         List<Entry> entries = new ArrayList<>(count);
         for (int i = 1; i <= count; i++) {

@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.api;
 
-import io.millrace.partition.raft.routing.ReplicaId;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.routing.ReplicaId;
 import java.util.Optional;
 import java.util.OptionalInt;
 

@@ -1,9 +1,9 @@
 package io.millrace.partition.replica.api;
 
-import io.millrace.partition.replica.produce.ContentHashes;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.produce.ContentHashes;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 
@@ -72,7 +72,8 @@ public sealed interface PartitionCommand extends ReplicaMessage {
         /** Returns a linearizable copy of this fetch. */
         public Fetch linearizable() {
             ReadMode linearizableMode = new ReadMode(mode.anyReplica(), true);
-            return new Fetch(requestId, offset, maxBytes, minBytes, maxWaitMillis, linearizableMode, zeroCopyBytesMax, replyTo);
+            return new Fetch(
+                    requestId, offset, maxBytes, minBytes, maxWaitMillis, linearizableMode, zeroCopyBytesMax, replyTo);
         }
 
         public Fetch(

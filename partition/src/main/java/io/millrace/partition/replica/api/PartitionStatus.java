@@ -1,9 +1,9 @@
 package io.millrace.partition.replica.api;
 
-import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import java.util.List;
 import java.util.OptionalLong;

@@ -1,20 +1,20 @@
 package io.millrace.partition.replica.api;
 
-import io.millrace.partition.raft.transport.RaftMessageCodec;
-import io.millrace.partition.raft.transport.LengthPrefixed;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import akka.actor.ExtendedActorSystem;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorRefResolver;
 import akka.actor.typed.javadsl.Adapter;
 import akka.serialization.ByteBufferSerializer;
 import akka.serialization.SerializerWithStringManifest;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.transport.LengthPrefixed;
+import io.millrace.partition.raft.transport.RaftMessageCodec;
 import java.io.NotSerializableException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -317,7 +317,8 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
             case FETCHED -> {
                 long logStartOffset = from.getLong();
                 long highWatermark = from.getLong();
-                return new PartitionReply.Fetched(id, LogSlice.of(LengthPrefixed.getPayload(from)), logStartOffset, highWatermark);
+                return new PartitionReply.Fetched(
+                        id, LogSlice.of(LengthPrefixed.getPayload(from)), logStartOffset, highWatermark);
             }
             case OFFSETS -> {
                 long logStartOffset = from.getLong();
@@ -394,7 +395,8 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     private static List<DuplicateRecord> getDuplicates(ByteBuffer from) {
         int count = from.getInt();
         if (count < 0 || count > from.remaining() / DUPLICATE_BYTES) {
-            throw new IllegalArgumentException("Invalid duplicate count " + count + " with " + from.remaining() + " bytes left");
+            throw new IllegalArgumentException(
+                    "Invalid duplicate count " + count + " with " + from.remaining() + " bytes left");
         }
         List<DuplicateRecord> duplicates = new ArrayList<>(count);
         for (int i = 0; i < count; i++) {

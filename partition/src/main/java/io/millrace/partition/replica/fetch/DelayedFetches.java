@@ -1,10 +1,10 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.raft.routing.ReplicaMessage;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.replica.api.PartitionCommand.Fetch;
+import io.millrace.partition.replica.api.PartitionReply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;

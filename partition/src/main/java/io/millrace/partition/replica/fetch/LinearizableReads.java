@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.replica.api.PartitionCommand;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -57,7 +57,9 @@ final class LinearizableReads {
             return; // already rejected
         }
         if (outcome instanceof ReadOutcome.Ready known && known.index() > commitIndex) {
-            awaitingCommit.computeIfAbsent(known.index(), index -> new ArrayList<>()).add(read);
+            awaitingCommit
+                    .computeIfAbsent(known.index(), index -> new ArrayList<>())
+                    .add(read);
             return;
         }
         count--;

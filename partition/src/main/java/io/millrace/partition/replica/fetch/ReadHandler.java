@@ -1,25 +1,25 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.replica.api.ReadMode;
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LogSlice;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
-import io.millrace.partition.raft.log.LogCorruption;
-import io.millrace.partition.metrics.LoadMeter;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.TimerScheduler;
+import io.millrace.partition.metrics.LoadMeter;
 import io.millrace.partition.raft.log.FileSlice;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.message.ReadOutcome;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.api.LogSlice;
+import io.millrace.partition.replica.api.PartitionCommand;
 import io.millrace.partition.replica.api.PartitionCommand.CancelFetch;
 import io.millrace.partition.replica.api.PartitionCommand.Fetch;
 import io.millrace.partition.replica.api.PartitionCommand.GetOffsets;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.partition.replica.offsets.PartitionOffsets;
 import java.time.Duration;
 import java.util.List;
@@ -109,7 +109,8 @@ public final class ReadHandler {
         this.settings = settings;
         this.replica = replica;
         this.load = load;
-        this.delayedFetches = new DelayedFetches(timers, monotonicMillis, settings.waitingFetchesMax(), FetchTimedOut::new);
+        this.delayedFetches =
+                new DelayedFetches(timers, monotonicMillis, settings.waitingFetchesMax(), FetchTimedOut::new);
         this.linearizableReads = new LinearizableReads(settings.waitingFetchesMax());
     }
 
@@ -133,7 +134,8 @@ public final class ReadHandler {
         long before = commitIndex;
         commitIndex = replica.offsets().commitIndex();
         // Do this first. Fetches that are delayed by the next step have already seen the new records.
-        delayedFetches.drainSatisfied(delayedFetches.anyNeedsMinBytes() ? bytesAfter(before) : Long.MAX_VALUE, this::serve);
+        delayedFetches.drainSatisfied(
+                delayedFetches.anyNeedsMinBytes() ? bytesAfter(before) : Long.MAX_VALUE, this::serve);
         linearizableReads.onCommitted(commitIndex, this::serve);
     }
 
@@ -335,8 +337,8 @@ public final class ReadHandler {
                 && LogCorruption.find(failure).isEmpty()) {
             return rejection(requestId); // the log may have been truncated or replaced during the read
         }
-        LogCorruption.find(failure)
-                .ifPresentOrElse(replica::onCorruption, () -> actor.getLog().error("{} cannot read {}", id, what, failure));
+        LogCorruption.find(failure).ifPresentOrElse(replica::onCorruption, () -> actor.getLog()
+                .error("{} cannot read {}", id, what, failure));
         return new PartitionReply.ReplicaFailed(
                 requestId, "cannot read the log: " + (failure == null ? "" : failure.getMessage()));
     }
@@ -360,7 +362,8 @@ public final class ReadHandler {
                             batches,
                             replica.log().startOffset(),
                             replica.offsets().highWatermark()));
-        } else if (!delayedFetches.add(fetch, Math.min(fetch.minBytes(), maxBytes(fetch)) - (long) batches.sizeBytes())) {
+        } else if (!delayedFetches.add(
+                fetch, Math.min(fetch.minBytes(), maxBytes(fetch)) - (long) batches.sizeBytes())) {
             respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.waitingFetchesMax()));
         }
     }

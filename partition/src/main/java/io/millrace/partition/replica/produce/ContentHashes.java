@@ -1,7 +1,7 @@
 package io.millrace.partition.replica.produce;
 
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.producer.ContentHash;
+import io.millrace.partition.raft.model.Payload;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;

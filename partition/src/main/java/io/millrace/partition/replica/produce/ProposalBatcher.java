@@ -1,13 +1,13 @@
 package io.millrace.partition.replica.produce;
 
-import io.millrace.partition.replica.api.ProposalCounters;
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import io.millrace.partition.producer.DuplicateRecord;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.SequenceVerdict;
 import io.millrace.partition.producer.WriteVerdict;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.api.PartitionCommand.Produce;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.ProposalCounters;
 import io.millrace.protocol.record.RecordBatches;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -161,7 +161,8 @@ final class ProposalBatcher {
                 size += kept.sizeBytes();
                 requeueOutOfOrder(request);
             } else if (verdict instanceof WriteVerdict.AlreadyWritten settled) {
-                AssignedRequest existing = new AssignedRequest(request, settled.baseOffset(), settled.repeated(), settled.duplicates());
+                AssignedRequest existing =
+                        new AssignedRequest(request, settled.baseOffset(), settled.repeated(), settled.duplicates());
                 if (!merged.isEmpty() && settled.awaitedOffset() >= nextOffset) {
                     assigned.add(existing);
                 } else if (!attachToInflight(existing, settled.awaitedOffset())) {

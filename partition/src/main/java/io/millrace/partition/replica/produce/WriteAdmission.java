@@ -1,6 +1,5 @@
 package io.millrace.partition.replica.produce;
 
-import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import io.millrace.partition.producer.ContentHash;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.DuplicateRecord;
@@ -8,6 +7,7 @@ import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ProducerBatch;
 import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.producer.WriteVerdict;
+import io.millrace.partition.replica.api.PartitionCommand.Produce;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -92,7 +92,8 @@ public final class WriteAdmission {
                 hashes.add(contents.get(recordIndex));
             }
         }
-        batch.ifPresent(numbered -> batches.add(new Digest.SequencedBatch(numbered, nextOffset, duplicateIndexes.size())));
+        batch.ifPresent(
+                numbered -> batches.add(new Digest.SequencedBatch(numbered, nextOffset, duplicateIndexes.size())));
     }
 
     /**

@@ -1,12 +1,12 @@
 package io.millrace.partition.replica.recovery;
 
-import io.millrace.partition.replica.produce.ProducerBatches;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.producer.Digest;
 import io.millrace.partition.producer.LogTime;
 import io.millrace.partition.producer.ProducerState.LogUpdate;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.produce.ProducerBatches;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatch;
 import io.millrace.protocol.record.RecordBatches;

@@ -1,10 +1,10 @@
 package io.millrace.partition.replica.recovery;
 
+import io.millrace.partition.producer.DedupBounds;
+import io.millrace.partition.producer.ProducerState;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.StateMachine;
-import io.millrace.partition.producer.DedupBounds;
-import io.millrace.partition.producer.ProducerState;
 import java.util.List;
 import java.util.Optional;
 

@@ -1,22 +1,22 @@
 package io.millrace.partition.replica.recovery;
 
-import io.millrace.partition.replica.PartitionActor;
-import io.millrace.partition.raft.runtime.ReplicaContext;
-import io.millrace.partition.raft.runtime.RaftEvent;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
-import io.millrace.partition.raft.log.LogCorruption;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import io.millrace.partition.raft.log.LogClosedException;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.producer.DedupBounds;
-import io.millrace.partition.producer.ProducerStateLoader;
 import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.ProducerStateLoader;
+import io.millrace.partition.raft.log.LogClosedException;
+import io.millrace.partition.raft.log.LogCorruption;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.raft.runtime.RaftEvent;
+import io.millrace.partition.raft.runtime.ReplicaContext;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.replica.PartitionActor;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
@@ -38,10 +38,12 @@ public final class ProducerStateManager {
     /** The completion of a disk operation. */
     public sealed interface Event extends ReplicaMessage {}
 
-    private record Loaded(int generation, ProducerSnapshotStore.@Nullable Snapshot snapshot, @Nullable Throwable failure)
+    private record Loaded(
+            int generation, ProducerSnapshotStore.@Nullable Snapshot snapshot, @Nullable Throwable failure)
             implements Event {}
 
-    private record Read(int generation, @Nullable ReplayedEntries found, @Nullable Throwable failure) implements Event {}
+    private record Read(int generation, @Nullable ReplayedEntries found, @Nullable Throwable failure)
+            implements Event {}
 
     private record Saved(@Nullable Throwable failure) implements Event {}
 
@@ -225,13 +227,14 @@ public final class ProducerStateManager {
 
     /** Reads the next range of committed entries that the state lacks. At most one read is in flight. */
     private void continueReplay() {
-        Optional<ProducerStateLoader.Range> range =
-                readInProgress ? Optional.empty() : state().nextReplayRange();
+        Optional<ProducerStateLoader.Range> range = readInProgress ? Optional.empty() : state().nextReplayRange();
         if (range.isPresent()) {
             readInProgress = true;
             var entries = log().read(range.get().first(), range.get().last(), READ_BYTES);
             int requestGeneration = generation;
-            actor.pipeToSelf(entries.thenApply(ReplayedEntries::of), (found, failure) -> new Read(requestGeneration, found, failure));
+            actor.pipeToSelf(
+                    entries.thenApply(ReplayedEntries::of),
+                    (found, failure) -> new Read(requestGeneration, found, failure));
         }
     }
 
@@ -264,8 +267,7 @@ public final class ProducerStateManager {
             saveInProgress = true;
             bytesSinceSaved = 0;
             var snapshot = new ProducerSnapshotStore.Snapshot(
-                    state().committedIndex(),
-                    state().loadedState().committedCopy());
+                    state().committedIndex(), state().loadedState().committedCopy());
             CompletableFuture<Void> written =
                     CompletableFuture.runAsync(() -> snapshots().write(snapshot), this::runInChild);
             saving = written;
@@ -295,12 +297,17 @@ public final class ProducerStateManager {
     private void onSaved(Saved saved) {
         saveInProgress = false;
         if (saved.failure() != null) {
-            actor.getLog().warn("{} cannot save a producer state snapshot; the next start will take longer", id, saved.failure());
+            actor.getLog()
+                    .warn(
+                            "{} cannot save a producer state snapshot; the next start will take longer",
+                            id,
+                            saved.failure());
         }
     }
 
     private ProducerSnapshotStore.Snapshot stateAtLogStart(Optional<Snapshot> logStart) {
-        return logStart.map(this::fromRaftSnapshot).orElseGet(() -> new ProducerSnapshotStore.Snapshot(0, new ProducerState(bounds)));
+        return logStart.map(this::fromRaftSnapshot)
+                .orElseGet(() -> new ProducerSnapshotStore.Snapshot(0, new ProducerState(bounds)));
     }
 
     private ProducerSnapshotStore.Snapshot fromRaftSnapshot(Snapshot snapshot) {

@@ -1,8 +1,8 @@
 package io.millrace.partition.replica.recovery;
 
+import io.millrace.partition.producer.ProducerState.LogUpdate;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.producer.ProducerState.LogUpdate;
 import java.util.List;
 
 /**

@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.TermHistory;
 import java.util.Random;
 
 /** Creates cores with deliberately broken rules, for the simulator's planted bugs. */

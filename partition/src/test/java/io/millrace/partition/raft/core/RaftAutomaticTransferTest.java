@@ -1,15 +1,15 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.messages;
 import static io.millrace.partition.raft.core.RaftHarness.node;
 import static io.millrace.partition.raft.core.RaftHarness.stableLeader;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Role;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;

@@ -1,14 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.HardState;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.SETTINGS;
 import static io.millrace.partition.raft.core.RaftHarness.at;
@@ -21,6 +12,15 @@ import static io.millrace.partition.raft.core.RaftHarness.restarted;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.Role;
 import java.util.Optional;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
@@ -399,7 +399,8 @@ class RaftElectionTest {
             Output output = harness.receiveVote(3);
             assertThat(output.append()).containsExactly(new Entry(2, 2, EntryType.NOOP, Payload.EMPTY));
             assertThat(output.replicate()).extracting(Output.Replicate::to).containsExactly(node(2), node(3));
-            assertThat(output.replicate()).allMatch(request -> request.previous().equals(at(1, 1)));
+            assertThat(output.replicate())
+                    .allMatch(request -> request.previous().equals(at(1, 1)));
             assertThat(output.roleChange()).contains(new Output.RoleChange(Role.LEADER, 2, Optional.of(SELF), 2));
         }
 
@@ -439,7 +440,8 @@ class RaftElectionTest {
                         .hasSize(2);
             }
             assertThat(harness.core.deadlineMillis() - harness.nowMillis()).isBetween(500L, 1_000L);
-            assertThat(harness.core.isCampaignDue(harness.core.deadlineMillis())).isTrue();
+            assertThat(harness.core.isCampaignDue(harness.core.deadlineMillis()))
+                    .isTrue();
         }
 
         @Test
@@ -449,7 +451,8 @@ class RaftElectionTest {
             harness.receive(new Message.PreVoteResponse(node(2), SELF, 1, true));
             assertThat(harness.role()).isEqualTo(Role.CANDIDATE);
             for (int factor : new int[] {1, 2}) {
-                assertThat(harness.core.deadlineMillis() - harness.nowMillis()).isBetween(500L * factor, 1_000L * factor);
+                assertThat(harness.core.deadlineMillis() - harness.nowMillis())
+                        .isBetween(500L * factor, 1_000L * factor);
                 harness.timeOut();
             }
         }

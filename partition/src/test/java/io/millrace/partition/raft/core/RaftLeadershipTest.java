@@ -1,24 +1,24 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
 import static io.millrace.partition.raft.core.RaftHarness.SETTINGS;
-import static io.millrace.partition.raft.core.RaftHarness.replicateRequest;
 import static io.millrace.partition.raft.core.RaftHarness.at;
 import static io.millrace.partition.raft.core.RaftHarness.entry;
+import static io.millrace.partition.raft.core.RaftHarness.findReplicateRequest;
 import static io.millrace.partition.raft.core.RaftHarness.follower;
 import static io.millrace.partition.raft.core.RaftHarness.leader;
-import static io.millrace.partition.raft.core.RaftHarness.findReplicateRequest;
 import static io.millrace.partition.raft.core.RaftHarness.messages;
 import static io.millrace.partition.raft.core.RaftHarness.node;
+import static io.millrace.partition.raft.core.RaftHarness.replicateRequest;
 import static io.millrace.partition.raft.core.RaftHarness.stableLeader;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.Role;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.DisplayName;
@@ -170,14 +170,16 @@ class RaftLeadershipTest {
         void leaderSkipsWholeConflictingTerm() {
             RaftHarness harness = leader(3, 1, 1, 4, 4, 5, 5);
             Output output = harness.receiveRejected(2, 6, at(4, 2));
-            assertThat(replicateRequest(completePendingRead(harness, output), 2).previous()).isEqualTo(at(2, 1));
+            assertThat(replicateRequest(completePendingRead(harness, output), 2).previous())
+                    .isEqualTo(at(2, 1));
         }
 
         @Test
         void leaderResumesAtMatchingHint() {
             RaftHarness harness = leader(3, 1, 1, 4, 4, 5, 5);
             Output output = harness.receiveRejected(2, 6, at(3, 4));
-            assertThat(replicateRequest(completePendingRead(harness, output), 2).previous()).isEqualTo(at(3, 4));
+            assertThat(replicateRequest(completePendingRead(harness, output), 2).previous())
+                    .isEqualTo(at(3, 4));
         }
 
         @Test
@@ -203,7 +205,8 @@ class RaftLeadershipTest {
             assertThat(findReplicateRequest(again, 2)).isEmpty();
             assertThat(findReplicateRequest(harness.propose(1), 2)).isEmpty();
             assertThat(findReplicateRequest(harness.elapse(100), 2)).isEmpty();
-            assertThat(replicateRequest(harness.receiveAccepted(2, 1), 2).firstIndex()).isEqualTo(2);
+            assertThat(replicateRequest(harness.receiveAccepted(2, 1), 2).firstIndex())
+                    .isEqualTo(2);
         }
 
         private Output completePendingRead(RaftHarness harness, Output output) {
@@ -233,7 +236,8 @@ class RaftLeadershipTest {
                 harness.sent(replicateRequest(harness.propose(10), 2), 3 + i, 10);
             }
             assertThat(findReplicateRequest(harness.propose(10), 2)).isEmpty();
-            assertThat(replicateRequest(harness.receiveAccepted(2, 3), 2).firstIndex()).isEqualTo(6);
+            assertThat(replicateRequest(harness.receiveAccepted(2, 3), 2).firstIndex())
+                    .isEqualTo(6);
         }
 
         @Test

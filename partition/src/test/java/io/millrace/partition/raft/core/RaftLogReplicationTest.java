@@ -1,23 +1,23 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
-import static io.millrace.partition.raft.core.RaftHarness.replicateRequest;
 import static io.millrace.partition.raft.core.RaftHarness.at;
 import static io.millrace.partition.raft.core.RaftHarness.entry;
-import static io.millrace.partition.raft.core.RaftHarness.follower;
 import static io.millrace.partition.raft.core.RaftHarness.findReplicateRequest;
+import static io.millrace.partition.raft.core.RaftHarness.follower;
 import static io.millrace.partition.raft.core.RaftHarness.messages;
 import static io.millrace.partition.raft.core.RaftHarness.node;
+import static io.millrace.partition.raft.core.RaftHarness.replicateRequest;
 import static io.millrace.partition.raft.core.RaftHarness.reply;
 import static io.millrace.partition.raft.core.RaftHarness.stableLeader;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Role;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
@@ -70,11 +70,14 @@ class RaftLogReplicationTest {
         void lostEntriesAreResentAfterRepeatedRejections() {
             RaftHarness leader = stableLeader(3, 1, 1, 1);
             leader.step(new Input.Sent(node(2), leader.core.term(), 4, 4, 0));
-            assertThat(findReplicateRequest(leader.receiveRejected(2, 4, at(1, 1)), 2)).isEmpty();
-            assertThat(findReplicateRequest(leader.receiveRejected(2, 4, at(1, 1)), 2)).isEmpty();
+            assertThat(findReplicateRequest(leader.receiveRejected(2, 4, at(1, 1)), 2))
+                    .isEmpty();
+            assertThat(findReplicateRequest(leader.receiveRejected(2, 4, at(1, 1)), 2))
+                    .isEmpty();
             assertThat(leader.peer(2).matchIndex()).isEqualTo(4);
 
-            assertThat(replicateRequest(leader.receiveRejected(2, 4, at(1, 1)), 2).firstIndex())
+            assertThat(replicateRequest(leader.receiveRejected(2, 4, at(1, 1)), 2)
+                            .firstIndex())
                     .isEqualTo(2);
             assertThat(leader.peer(2).matchIndex()).isZero();
             leader.allAccepted(2);
@@ -157,7 +160,8 @@ class RaftLogReplicationTest {
         @Test
         void reorderedAppendsProduceSameLog() {
             RaftHarness harness = follower(3);
-            assertThat(reply(harness.receiveAppend(2, 1, at(2, 1), 0, 1, 1))).isInstanceOf(Message.AppendRejected.class);
+            assertThat(reply(harness.receiveAppend(2, 1, at(2, 1), 0, 1, 1)))
+                    .isInstanceOf(Message.AppendRejected.class);
             harness.receiveAppend(2, 1, LogPosition.ZERO, 0, 1, 1);
             harness.receiveAppend(2, 1, at(2, 1), 0, 1, 1);
             assertThat(harness.core.status().lastPosition()).isEqualTo(at(4, 1));
@@ -169,7 +173,8 @@ class RaftLogReplicationTest {
             harness.receiveAppend(2, 1, at(2, 1), 2);
             assertThatThrownBy(() -> harness.receiveAppend(3, 2, at(1, 1), 2, 2))
                     .hasMessageContaining("committed entry 2");
-            assertThatThrownBy(() -> harness.receiveAppend(3, 3, at(2, 2), 2)).hasMessageContaining("committed entry 2");
+            assertThatThrownBy(() -> harness.receiveAppend(3, 3, at(2, 2), 2))
+                    .hasMessageContaining("committed entry 2");
         }
     }
 
@@ -179,7 +184,8 @@ class RaftLogReplicationTest {
         @Test
         void entriesAreAcknowledgedOnlyWhenDurable() {
             RaftHarness harness = follower(3, 1);
-            assertThat(harness.receiveAppend(2, 1, at(1, 1), 0, 1, 1).messages()).isEmpty();
+            assertThat(harness.receiveAppend(2, 1, at(1, 1), 0, 1, 1).messages())
+                    .isEmpty();
             assertThat(reply(harness.durable(0, at(2, 1)))).isEqualTo(new Message.AppendAccepted(SELF, node(2), 1, 2));
             assertThat(reply(harness.durable(0, at(3, 1)))).isEqualTo(new Message.AppendAccepted(SELF, node(2), 1, 3));
         }

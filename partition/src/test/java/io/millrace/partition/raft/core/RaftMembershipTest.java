@@ -1,17 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.message.CommandResult;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.membership.Configuration;
-import io.millrace.partition.raft.membership.ChangeRejection;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.at;
 import static io.millrace.partition.raft.core.RaftHarness.follower;
@@ -23,11 +11,23 @@ import static io.millrace.partition.raft.core.RaftHarness.stableLeader;
 import static io.millrace.partition.raft.core.RaftHarness.voters;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.membership.ChangeRejection;
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.Membership.MemberType;
 import io.millrace.partition.raft.membership.MembershipChange.AddLearner;
 import io.millrace.partition.raft.membership.MembershipChange.Demote;
 import io.millrace.partition.raft.membership.MembershipChange.Promote;
 import io.millrace.partition.raft.membership.MembershipChange.Remove;
+import io.millrace.partition.raft.message.CommandResult;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.Role;
+import io.millrace.partition.raft.model.TermHistory;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.DisplayName;
@@ -89,7 +89,8 @@ class RaftMembershipTest {
         @Test
         void noChangeStartsBeforeEntryOfTermIsCommitted() {
             RaftHarness harness = leader(3, 1);
-            assertThat(harness.change(new Remove(node(3)))).isEqualTo(rejected(ChangeRejection.NOTHING_COMMITTED_IN_TERM));
+            assertThat(harness.change(new Remove(node(3))))
+                    .isEqualTo(rejected(ChangeRejection.NOTHING_COMMITTED_IN_TERM));
             harness.allDurable();
             harness.allAccepted(2);
             assertThat(harness.change(new Remove(node(3)))).isInstanceOf(CommandResult.ChangeStarted.class);
@@ -216,7 +217,9 @@ class RaftMembershipTest {
             RaftHarness harness = stableLeader(3, 1);
             harness.change(new Remove(SELF));
             harness.allDurable();
-            assertThat(harness.allAccepted(2).committed()).as("only one of two voters has the entry").isEmpty();
+            assertThat(harness.allAccepted(2).committed())
+                    .as("only one of two voters has the entry")
+                    .isEmpty();
             assertThat(harness.role()).isEqualTo(Role.LEADER);
             Output last = harness.allAccepted(3);
             assertThat(last.committed()).hasValue(3);
@@ -290,8 +293,12 @@ class RaftMembershipTest {
                             new Message.PreVoteRequest(SELF, node(3), 2, at(2, 1)));
             harness.receivePreVote(2);
             harness.receivePreVote(3);
-            assertThat(harness.role()).as("it stays a follower even if the pre-votes are granted").isEqualTo(Role.FOLLOWER);
-            assertThat(harness.timeOut().messages()).as("it sends the pre-votes again").hasSize(2);
+            assertThat(harness.role())
+                    .as("it stays a follower even if the pre-votes are granted")
+                    .isEqualTo(Role.FOLLOWER);
+            assertThat(harness.timeOut().messages())
+                    .as("it sends the pre-votes again")
+                    .hasSize(2);
         }
 
         @Test

@@ -1,11 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.leader.RaftStatus;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.SETTINGS;
 import static io.millrace.partition.raft.core.RaftHarness.at;
@@ -15,6 +9,12 @@ import static io.millrace.partition.raft.core.RaftHarness.messages;
 import static io.millrace.partition.raft.core.RaftHarness.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.Role;
 import java.util.Set;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
@@ -271,7 +271,8 @@ class RaftQuiescenceTest {
             assertThat(output.deadlineMillis() - harness.nowMillis())
                     .as("at a random time, because many groups wake at once")
                     .isBetween(0L, 500L);
-            assertThat(messages(harness.timeOut(), Message.PreVoteRequest.class)).hasSize(2);
+            assertThat(messages(harness.timeOut(), Message.PreVoteRequest.class))
+                    .hasSize(2);
             Output preVote = harness.receivePreVoteRequest(3, 3, at(1, 1));
             assertThat(messages(preVote, Message.PreVoteResponse.class)).allMatch(Message.PreVoteResponse::granted);
         }
@@ -295,7 +296,8 @@ class RaftQuiescenceTest {
             assertThat(harness.core.countLaggingMembers(1)).isEqualTo(1);
             assertThat(harness.core.countInSyncVoters(1)).isEqualTo(2);
 
-            assertThat(harness.step(new Input.PeerReachable(node(3))).messages()).isEmpty();
+            assertThat(harness.step(new Input.PeerReachable(node(3))).messages())
+                    .isEmpty();
             assertThat(harness.core.isQuiesced()).isTrue();
             assertThat(harness.core.watchedPeers()).containsExactlyInAnyOrder(node(2), node(3));
             assertThat(harness.core.countLaggingMembers(1)).isZero();
@@ -337,7 +339,9 @@ class RaftQuiescenceTest {
             runHeartbeats(harness, 3);
             assertThat(harness.core.isQuiesced()).isFalse();
             runHeartbeats(harness, 100, 2);
-            assertThat(harness.core.isQuiesced()).as("the failure detector's report applies even if the member responds").isFalse();
+            assertThat(harness.core.isQuiesced())
+                    .as("the failure detector's report applies even if the member responds")
+                    .isFalse();
         }
 
         @Test

@@ -1,12 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.message.ReadOutcome;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.leader.ReadIndexQueue;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.SETTINGS;
 import static io.millrace.partition.raft.core.RaftHarness.at;
@@ -18,10 +11,17 @@ import static io.millrace.partition.raft.core.RaftHarness.reply;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.leader.ReadIndexQueue;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
 import io.millrace.partition.raft.message.Output.ReadResult;
+import io.millrace.partition.raft.message.ReadOutcome;
 import io.millrace.partition.raft.message.ReadOutcome.Ready;
 import io.millrace.partition.raft.message.ReadOutcome.Reason;
 import io.millrace.partition.raft.message.ReadOutcome.Rejected;
+import io.millrace.partition.raft.model.RaftSettings;
+import io.millrace.partition.raft.model.Role;
 import java.util.Set;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
@@ -227,7 +227,8 @@ class RaftReadIndexTest {
                 harness.elapse(100);
                 harness.receiveAppend(2, 2, at(1, 1), 1);
             }
-            assertThat(harness.elapse(100).reads()).containsExactly(new ReadResult(7, new Rejected(Reason.NO_RESPONSE)));
+            assertThat(harness.elapse(100).reads())
+                    .containsExactly(new ReadResult(7, new Rejected(Reason.NO_RESPONSE)));
         }
 
         /** Regression test for a bug found by the simulator: the read waited forever. */
@@ -323,7 +324,8 @@ class RaftReadIndexTest {
             RaftHarness harness = follower(3, LEASE, 1);
             harness.advanceClock(1_000);
             harness.receive(new Message.LeadershipProbe(node(2), SELF, 2, 1));
-            harness.receive(new Message.PreVoteResponse(node(3), SELF, 8, false)); // a delayed response with a later term
+            harness.receive(
+                    new Message.PreVoteResponse(node(3), SELF, 8, false)); // a delayed response with a later term
             harness.advanceClock(499);
             assertThat(messages(harness.receiveVoteRequest(3, 8, at(1, 1)), Message.VoteResponse.class))
                     .noneMatch(Message.VoteResponse::granted);

@@ -1,10 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
 import static io.millrace.partition.raft.core.RaftHarness.at;
 import static io.millrace.partition.raft.core.RaftHarness.follower;
 import static io.millrace.partition.raft.core.RaftHarness.leader;
@@ -15,6 +10,11 @@ import static io.millrace.partition.raft.core.RaftHarness.voters;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;

@@ -1,11 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.membership.Configuration;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.at;
 import static io.millrace.partition.raft.core.RaftHarness.follower;
@@ -17,7 +11,13 @@ import static io.millrace.partition.raft.core.RaftHarness.stableLeader;
 import static io.millrace.partition.raft.core.RaftHarness.voters;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.LogPosition;
 import java.util.Optional;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
@@ -65,7 +65,9 @@ class RaftRebuildTest {
             harness.step(new Input.LogCorrupted());
             harness.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3).with(SELF, MemberType.RETURNING, 1));
             harness.allDurable();
-            assertThat(harness.core.mustDiscardLog()).as("the entry could still be truncated").isFalse();
+            assertThat(harness.core.mustDiscardLog())
+                    .as("the entry could still be truncated")
+                    .isFalse();
             harness.receiveAppend(2, 1, at(2, 1), 2);
             assertThat(harness.core.mustDiscardLog()).isTrue();
         }
@@ -74,7 +76,8 @@ class RaftRebuildTest {
         void rebuiltMemberDoesNotDiscardItsLogAgain() {
             HardState recovering = HardState.recovering(1, Optional.empty(), HardState.nextIncarnation(0));
             RaftHarness rebuilt = restarted(3, recovering);
-            rebuilt.receiveConfiguration(2, 1, LogPosition.ZERO, 1, voters(1, 2, 3).with(SELF, MemberType.RETURNING, 1));
+            rebuilt.receiveConfiguration(
+                    2, 1, LogPosition.ZERO, 1, voters(1, 2, 3).with(SELF, MemberType.RETURNING, 1));
             rebuilt.allDurable();
             assertThat(rebuilt.core.mustDiscardLog()).isFalse();
             assertThat(rebuilt.core.isRecovered()).isTrue();
@@ -128,7 +131,9 @@ class RaftRebuildTest {
             silent.allAccepted(2);
             silent.elapse(100);
             silent.allAccepted(2);
-            assertThat(silent.membership()).as("approved as soon as the other voter is back").isEqualTo(THIRD_REBUILDING);
+            assertThat(silent.membership())
+                    .as("approved as soon as the other voter is back")
+                    .isEqualTo(THIRD_REBUILDING);
         }
 
         @Test

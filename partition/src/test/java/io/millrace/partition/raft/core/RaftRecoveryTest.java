@@ -1,13 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.membership.MembershipChange;
-import io.millrace.partition.raft.membership.Membership;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.at;
 import static io.millrace.partition.raft.core.RaftHarness.messages;
@@ -18,7 +10,15 @@ import static io.millrace.partition.raft.core.RaftHarness.stableLeader;
 import static io.millrace.partition.raft.core.RaftHarness.voters;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.membership.MembershipChange;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Role;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.DisplayName;
@@ -61,8 +61,12 @@ class RaftRecoveryTest {
                             new Message.PreVoteRequest(SELF, node(3), 1, LogPosition.ZERO));
             harness.receive(new Message.PreVoteResponse(node(2), SELF, 1, true));
             harness.receive(new Message.PreVoteResponse(node(3), SELF, 1, true));
-            assertThat(harness.role()).as("it stays a follower even if the pre-votes are granted").isEqualTo(Role.FOLLOWER);
-            assertThat(harness.timeOut().messages()).as("it sends the pre-votes again").hasSize(2);
+            assertThat(harness.role())
+                    .as("it stays a follower even if the pre-votes are granted")
+                    .isEqualTo(Role.FOLLOWER);
+            assertThat(harness.timeOut().messages())
+                    .as("it sends the pre-votes again")
+                    .hasSize(2);
         }
 
         /**
@@ -102,7 +106,9 @@ class RaftRecoveryTest {
             RaftHarness harness = recovering();
             harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_RETURNING);
             harness.allDurable();
-            assertThat(harness.core.isRecovered()).as("the entry could still be overwritten").isFalse();
+            assertThat(harness.core.isRecovered())
+                    .as("the entry could still be overwritten")
+                    .isFalse();
             Output known = harness.receiveAppend(2, 5, at(1, 5), 1);
             assertThat(known.hardState().orElseThrow().recovering()).isFalse();
             harness.advanceClock(600);
@@ -114,7 +120,8 @@ class RaftRecoveryTest {
         void laterConfigurationImpliesReadmissionIsCommitted() {
             RaftHarness harness = recovering();
             harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_RETURNING);
-            harness.receiveConfiguration(2, 5, at(1, 5), 0, voters(1, 2, 3).with(SELF, MemberType.VOTER, NEW_INCARNATION));
+            harness.receiveConfiguration(
+                    2, 5, at(1, 5), 0, voters(1, 2, 3).with(SELF, MemberType.VOTER, NEW_INCARNATION));
             harness.allDurable();
             assertThat(harness.core.isRecovered()).isTrue();
         }
@@ -158,7 +165,8 @@ class RaftRecoveryTest {
             RaftHarness harness = recovering();
             harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_RETURNING);
             harness.allDurable();
-            HardState known = harness.receiveAppend(2, 5, at(1, 5), 1).hardState().orElseThrow();
+            HardState known =
+                    harness.receiveAppend(2, 5, at(1, 5), 1).hardState().orElseThrow();
             assertThat(restarted(3, known, 5).core.isRecovered()).isTrue();
             assertThat(restarted(3, known, 5).membership()).isEqualTo(SELF_RETURNING);
         }
@@ -194,7 +202,8 @@ class RaftRecoveryTest {
             RaftHarness harness = stableLeader(3, 1);
             harness.propose(1);
             harness.allDurable();
-            assertThat(harness.receiveAccepted(3, 3, NEW_INCARNATION).committed()).isEmpty();
+            assertThat(harness.receiveAccepted(3, 3, NEW_INCARNATION).committed())
+                    .isEmpty();
             assertThat(harness.receiveAccepted(2, 3).committed()).hasValue(3);
         }
 
@@ -216,10 +225,12 @@ class RaftRecoveryTest {
             harness.allAccepted(2);
             assertThat(harness.membership().isVoter(node(3))).isFalse();
             Output caughtUp = harness.receiveAccepted(3, 3, NEW_INCARNATION);
-            assertThat(harness.membership()).isEqualTo(voters(1, 2, 3).with(node(3), MemberType.VOTER, NEW_INCARNATION));
+            assertThat(harness.membership())
+                    .isEqualTo(voters(1, 2, 3).with(node(3), MemberType.VOTER, NEW_INCARNATION));
             assertThat(caughtUp.append()).hasSize(1);
             harness.allDurable();
-            assertThat(harness.receiveAccepted(3, 4, NEW_INCARNATION).committed()).hasValue(4);
+            assertThat(harness.receiveAccepted(3, 4, NEW_INCARNATION).committed())
+                    .hasValue(4);
         }
 
         @Test
@@ -244,7 +255,8 @@ class RaftRecoveryTest {
         void readmissionWaitsForPendingChange() {
             RaftHarness harness = stableLeader(5, 1);
             harness.change(new MembershipChange.Remove(node(5)));
-            assertThat(harness.receiveRejected(3, 2, LogPosition.ZERO, NEW_INCARNATION).append())
+            assertThat(harness.receiveRejected(3, 2, LogPosition.ZERO, NEW_INCARNATION)
+                            .append())
                     .isEmpty();
             harness.allDurable();
             harness.allAccepted(2);

@@ -1,16 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.snapshot.SnapshotId;
-import io.millrace.partition.raft.snapshot.SnapshotCodec;
-import io.millrace.partition.raft.snapshot.Snapshot;
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.HardState;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.membership.Configuration;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.SETTINGS;
 import static io.millrace.partition.raft.core.RaftHarness.at;
@@ -23,6 +12,17 @@ import static io.millrace.partition.raft.core.RaftHarness.voters;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.snapshot.Snapshot;
+import io.millrace.partition.raft.snapshot.SnapshotCodec;
+import io.millrace.partition.raft.snapshot.SnapshotId;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.DisplayName;
@@ -47,12 +47,18 @@ class RaftSnapshotTest {
         void isLimitedToCommittedAndDurableEntries() {
             RaftHarness harness = follower(3, 1, 1, 1);
             harness.receiveAppend(2, 1, at(3, 1), 2, 1);
-            assertThat(harness.step(new Input.TruncatePrefix(4)).truncatePrefixTo()).as("committed").hasValue(2);
+            assertThat(harness.step(new Input.TruncatePrefix(4)).truncatePrefixTo())
+                    .as("committed")
+                    .hasValue(2);
             harness.receiveAppend(2, 1, at(4, 1), 4);
-            assertThat(harness.step(new Input.TruncatePrefix(9)).truncatePrefixTo()).as("on disk").hasValue(3);
+            assertThat(harness.step(new Input.TruncatePrefix(9)).truncatePrefixTo())
+                    .as("on disk")
+                    .hasValue(3);
             harness.allDurable();
-            assertThat(harness.step(new Input.TruncatePrefix(9)).truncatePrefixTo()).hasValue(4);
-            assertThat(harness.step(new Input.TruncatePrefix(1)).truncatePrefixTo()).hasValue(1);
+            assertThat(harness.step(new Input.TruncatePrefix(9)).truncatePrefixTo())
+                    .hasValue(4);
+            assertThat(harness.step(new Input.TruncatePrefix(1)).truncatePrefixTo())
+                    .hasValue(1);
         }
 
         @Test
@@ -60,13 +66,16 @@ class RaftSnapshotTest {
             RaftHarness harness = stableLeader(3, 1, 1, 1);
             harness.step(new Input.PrefixTruncated(at(2, 1)));
             assertThat(harness.core.status().logStart()).isEqualTo(at(2, 1));
-            assertThat(harness.step(new Input.TruncatePrefix(2)).truncatePrefixTo()).as("already truncated").isEmpty();
+            assertThat(harness.step(new Input.TruncatePrefix(2)).truncatePrefixTo())
+                    .as("already truncated")
+                    .isEmpty();
         }
 
         @Test
         void ofUncommittedEntriesStopsMember() {
             RaftHarness harness = follower(3, 1, 1, 1);
-            assertThatThrownBy(() -> harness.step(new Input.PrefixTruncated(at(2, 1)))).isInstanceOf(IllegalStateException.class);
+            assertThatThrownBy(() -> harness.step(new Input.PrefixTruncated(at(2, 1))))
+                    .isInstanceOf(IllegalStateException.class);
         }
 
         @Test
@@ -150,9 +159,11 @@ class RaftSnapshotTest {
             harness.receiveAccepted(2, 7);
             harness.elapse(SETTINGS.electionTimeoutMillisMin() + SETTINGS.heartbeatMillis());
             harness.receiveAccepted(2, 7);
-            assertThat(harness.elapse(SETTINGS.heartbeatMillis()).sendSnapshot()).isEmpty();
+            assertThat(harness.elapse(SETTINGS.heartbeatMillis()).sendSnapshot())
+                    .isEmpty();
             harness.receiveRejected(3, 4, LogPosition.ZERO, 99);
-            assertThat(harness.elapse(SETTINGS.heartbeatMillis()).sendSnapshot()).hasSize(1);
+            assertThat(harness.elapse(SETTINGS.heartbeatMillis()).sendSnapshot())
+                    .hasSize(1);
         }
 
         @Test
@@ -183,7 +194,9 @@ class RaftSnapshotTest {
             assertThat(harness.step(new Input.PrefixTruncated(at(6, 1))).sendSnapshot())
                     .containsExactly(new Output.SendSnapshot(node(3), 2, at(6, 1), 0));
             harness.step(new Input.SnapshotSent(node(3), 2, true));
-            assertThat(received(60).sendSnapshot()).as("progress on the old snapshot is ignored").isEmpty();
+            assertThat(received(60).sendSnapshot())
+                    .as("progress on the old snapshot is ignored")
+                    .isEmpty();
         }
 
         @Test
@@ -260,7 +273,8 @@ class RaftSnapshotTest {
                     .as("a report about the old log is ignored")
                     .isEmpty();
             assertThat(harness.receiveAppend(2, 3, at(4, 1), 4, 3).messages()).isEmpty();
-            assertThat(reply(harness.durable(harness.core.logEpoch(), at(4, 1)))).isEqualTo(accepted(4));
+            assertThat(reply(harness.durable(harness.core.logEpoch(), at(4, 1))))
+                    .isEqualTo(accepted(4));
             assertThat(reply(harness.allDurable())).isEqualTo(accepted(5));
         }
 
@@ -360,7 +374,9 @@ class RaftSnapshotTest {
         Payload bytes =
                 SnapshotCodec.encode(new Snapshot(at(4, 1), 0, new Configuration(at(3, 1), readmitted), Payload.EMPTY));
         harness.receive(new Message.InstallSnapshot(node(2), SELF, 3, SnapshotCodec.idOf(bytes), 0, bytes));
-        assertThat(harness.core.isRecovered()).as("the snapshot is not durable yet").isFalse();
+        assertThat(harness.core.isRecovered())
+                .as("the snapshot is not durable yet")
+                .isFalse();
         harness.allDurable();
         assertThat(harness.core.isRecovered()).isTrue();
     }

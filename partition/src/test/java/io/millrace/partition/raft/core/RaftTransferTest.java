@@ -1,13 +1,5 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.message.TransferRejection;
-import io.millrace.partition.raft.message.Output;
-import io.millrace.partition.raft.message.Message;
-import io.millrace.partition.raft.message.Input;
-import io.millrace.partition.raft.message.CommandResult;
-import io.millrace.partition.raft.membership.MembershipChange;
-import io.millrace.partition.raft.membership.ChangeRejection;
 import static io.millrace.partition.raft.core.RaftHarness.SELF;
 import static io.millrace.partition.raft.core.RaftHarness.at;
 import static io.millrace.partition.raft.core.RaftHarness.follower;
@@ -19,8 +11,16 @@ import static io.millrace.partition.raft.core.RaftHarness.voters;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.membership.ChangeRejection;
+import io.millrace.partition.raft.membership.MembershipChange;
 import io.millrace.partition.raft.membership.MembershipChange.AddLearner;
 import io.millrace.partition.raft.membership.MembershipChange.Remove;
+import io.millrace.partition.raft.message.CommandResult;
+import io.millrace.partition.raft.message.Input;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.Output;
+import io.millrace.partition.raft.message.TransferRejection;
+import io.millrace.partition.raft.model.Role;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;

@@ -1,11 +1,11 @@
 package io.millrace.partition.raft.core;
 
-import io.millrace.partition.raft.model.TermStart;
-import io.millrace.partition.raft.model.TermHistory;
-import io.millrace.partition.raft.model.LogPosition;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.model.LogPosition;
+import io.millrace.partition.raft.model.TermHistory;
+import io.millrace.partition.raft.model.TermStart;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -101,7 +101,8 @@ class TermHistoryTest {
                 .hasMessageContaining("must be increasing");
         assertThatThrownBy(() -> new TermHistory(LogPosition.ZERO, List.of(new TermStart(2, 2)), 3))
                 .hasMessageContaining("must start at the first entry");
-        assertThatThrownBy(() -> RaftHarness.history(2, 1)).hasMessageContaining("term 1 is lower than the preceding term 2");
+        assertThatThrownBy(() -> RaftHarness.history(2, 1))
+                .hasMessageContaining("term 1 is lower than the preceding term 2");
     }
 
     private static TermHistory random(long seed, int length) {
@@ -110,8 +111,7 @@ class TermHistoryTest {
         return history;
     }
 
-    private static void extend(
-            TermHistory history, int length, long firstTerm, int termStep, SplittableRandom random) {
+    private static void extend(TermHistory history, int length, long firstTerm, int termStep, SplittableRandom random) {
         long term = firstTerm;
         for (int i = 0; i < length; i++) {
             history.append(RaftHarness.entry(history.lastIndex() + 1, term));

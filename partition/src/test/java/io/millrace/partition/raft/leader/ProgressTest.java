@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.leader;
 
-import io.millrace.partition.raft.model.RaftSettings;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.model.RaftSettings;
 import java.util.SplittableRandom;
 import net.jqwik.api.ForAll;
 import net.jqwik.api.Property;

@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.FileStorage;
-import io.millrace.partition.raft.log.segment.SegmentHeader;
-import io.millrace.partition.raft.log.segment.LogSettings;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.storage.FileStorage;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import java.io.ByteArrayOutputStream;

@@ -1,17 +1,16 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.FileStorage;
-import io.millrace.partition.raft.log.storage.ChannelFile;
-import io.millrace.partition.raft.log.storage.BufferPool;
-import io.millrace.partition.raft.log.segment.SegmentHeader;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import org.junit.jupiter.api.Tag;
 import static io.millrace.partition.raft.log.LogFixtures.data;
 import static io.millrace.partition.raft.log.LogFixtures.open;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.storage.BufferPool;
+import io.millrace.partition.raft.log.storage.ChannelFile;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.Entry;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -22,6 +21,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;

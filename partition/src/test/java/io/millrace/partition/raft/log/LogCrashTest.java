@@ -1,10 +1,5 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.segment.SegmentIndex;
-import io.millrace.partition.raft.log.segment.SegmentHeader;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.segment.EntryFrame;
 import static io.millrace.partition.raft.log.LogFixtures.entriesAfter;
 import static io.millrace.partition.raft.log.LogFixtures.open;
 import static io.millrace.partition.raft.log.LogFixtures.snapshotOf;
@@ -12,6 +7,11 @@ import static io.millrace.partition.raft.log.LogFixtures.truncatePrefix;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.log.segment.EntryFrame;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.segment.SegmentIndex;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.snapshot.Snapshot;
@@ -210,7 +210,10 @@ class LogCrashTest {
         System.arraycopy(copy, 0, batch, 61, copy.length);
         int end = (int) log.sizeBytes();
         log.append(List.of(new Entry(
-                4, 1, io.millrace.partition.raft.model.EntryType.DATA, io.millrace.partition.raft.model.Payload.wrap(batch))));
+                4,
+                1,
+                io.millrace.partition.raft.model.EntryType.DATA,
+                io.millrace.partition.raft.model.Payload.wrap(batch))));
         storage.flipBit(FIRST, end + 5, 1); // simulates a torn header of entry 4
         storage.kill();
         try (SegmentedLog after = open(storage, ONE_SEGMENT)) {

@@ -1,14 +1,14 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.membership.Configuration;
+import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.snapshot.Snapshot;

@@ -1,13 +1,13 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.cache.EntryCache;
 import static io.millrace.partition.raft.log.LogFixtures.entriesAfter;
 import static io.millrace.partition.raft.log.LogFixtures.snapshotOf;
 import static io.millrace.partition.raft.log.LogFixtures.truncatePrefix;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.log.cache.EntryCache;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.TermStart;
 import java.io.IOException;
@@ -118,7 +118,8 @@ class LogModelTest {
             subject.model = new ArrayList<>(subject.model.subList(0, Math.min(subject.model.size(), from - 1)));
             subject.cache.truncateFrom(from, subject.log.nextOffset());
         });
-        Arbitrary<Operation> trim = small.map(keep -> subject -> truncatePrefix(subject.log, subject.model.size() + 1L - keep));
+        Arbitrary<Operation> trim =
+                small.map(keep -> subject -> truncatePrefix(subject.log, subject.model.size() + 1L - keep));
         Arbitrary<Operation> sync = Arbitraries.just(
                 subject -> assertThat(subject.log.sync().index()).isEqualTo(subject.model.size()));
         Arbitrary<Operation> reopen = Arbitraries.of(true, false).map(isClean -> subject -> {

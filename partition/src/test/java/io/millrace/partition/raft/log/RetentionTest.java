@@ -1,9 +1,9 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.segment.SegmentSummary;
-import io.millrace.partition.raft.log.segment.OffsetReader;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.segment.SegmentSummary;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
@@ -41,7 +41,8 @@ class RetentionTest {
 
     @Test
     void activeSegmentAlsoExpiresByAge() {
-        assertThat(AN_HOUR.lastDeletableIndex(segments(0, 1_000), 20, HOUR + 1_001)).hasValue(20);
+        assertThat(AN_HOUR.lastDeletableIndex(segments(0, 1_000), 20, HOUR + 1_001))
+                .hasValue(20);
         assertThat(AN_HOUR.lastDeletableIndex(segments(OffsetReader.NO_TIMESTAMP), 10, Long.MAX_VALUE))
                 .as("an active segment without records never expires")
                 .isEmpty();

@@ -1,11 +1,5 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.log.storage.FileStorage;
-import io.millrace.partition.raft.log.segment.SegmentIndex;
-import io.millrace.partition.raft.log.segment.SegmentHeader;
-import io.millrace.partition.raft.log.segment.LogSettings;
 import static io.millrace.partition.raft.log.LogFixtures.BOOTSTRAP;
 import static io.millrace.partition.raft.log.LogFixtures.data;
 import static io.millrace.partition.raft.log.LogFixtures.entriesAfter;
@@ -15,12 +9,18 @@ import static io.millrace.partition.raft.log.LogFixtures.truncatePrefix;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.SegmentHeader;
+import io.millrace.partition.raft.log.segment.SegmentIndex;
+import io.millrace.partition.raft.log.storage.FileStorage;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.model.TermStart;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import io.millrace.partition.raft.snapshot.SnapshotCodec;
-import io.millrace.partition.raft.model.TermStart;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -202,7 +202,8 @@ class SegmentedLogTest {
         List<Entry> entries = entriesAfter(List.of(), 60, 1, 100);
         SegmentedLog log = open(storage);
         log.append(entries);
-        Snapshot stale = SnapshotBuilder.build(log, log.prefixTruncationPoint(30), BOOTSTRAP, SnapshotBuilder.NoOpStateMachine.INSTANCE);
+        Snapshot stale = SnapshotBuilder.build(
+                log, log.prefixTruncationPoint(30), BOOTSTRAP, SnapshotBuilder.NoOpStateMachine.INSTANCE);
         Snapshot later = snapshotOf(entriesAfter(List.of(), 500, 2, 10));
         log.reset(later);
         log.truncatePrefix(stale);

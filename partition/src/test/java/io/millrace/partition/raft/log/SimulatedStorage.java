@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.log;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.log.storage.DiskReadException;
-import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.storage.DiskReadException;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -102,7 +102,8 @@ public final class SimulatedStorage implements Storage {
         }
 
         void crash(Random random) {
-            int outcome = random.nextInt(4); // 0: no write reached the disk; 1: all writes did; otherwise a random subset
+            int outcome =
+                    random.nextInt(4); // 0: no write reached the disk; 1: all writes did; otherwise a random subset
             dirtySectors.forEach((sector, images) -> {
                 int survivors = images.size();
                 int chosen = outcome == 0 ? 0 : outcome == 1 ? survivors : random.nextInt(survivors + 1);
@@ -118,7 +119,8 @@ public final class SimulatedStorage implements Storage {
                 }
             });
             if (!dirtySizes.isEmpty()) {
-                int chosen = outcome == 0 ? 0 : outcome == 1 ? dirtySizes.size() : random.nextInt(dirtySizes.size() + 1);
+                int chosen =
+                        outcome == 0 ? 0 : outcome == 1 ? dirtySizes.size() : random.nextInt(dirtySizes.size() + 1);
                 durableSize = chosen == 0 ? durableSize : dirtySizes.get(chosen - 1);
             }
             clearDirty();

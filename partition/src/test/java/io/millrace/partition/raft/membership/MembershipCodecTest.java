@@ -1,13 +1,13 @@
 package io.millrace.partition.raft.membership;
 
-import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.core.RaftHarness;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.millrace.partition.raft.core.RaftHarness;
 import io.millrace.partition.raft.membership.Membership.Member;
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.model.NodeId;
+import io.millrace.partition.raft.model.Payload;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeMap;
@@ -19,7 +19,9 @@ import org.junit.jupiter.api.Test;
 class MembershipCodecTest {
     @Property
     void membershipRoundTrips(
-            @ForAll @Size(max = 9) List<Integer> nodes, @ForAll List<MemberType> types, @ForAll List<Long> incarnations) {
+            @ForAll @Size(max = 9) List<Integer> nodes,
+            @ForAll List<MemberType> types,
+            @ForAll List<Long> incarnations) {
         TreeMap<NodeId, Member> members = new TreeMap<>();
         members.put(new NodeId(1), new Member(MemberType.VOTER, 0));
         for (int i = 0; i < Math.min(nodes.size(), Math.min(types.size(), incarnations.size())); i++) {

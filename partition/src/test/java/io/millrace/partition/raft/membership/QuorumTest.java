@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.membership;
 
-import io.millrace.partition.raft.model.NodeId;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.model.NodeId;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;

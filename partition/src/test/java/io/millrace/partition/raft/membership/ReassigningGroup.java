@@ -108,7 +108,8 @@ public final class ReassigningGroup {
                 .filter(node -> current.isVoter(node) && upToDate.contains(node))
                 .toList();
         if (eligible.isEmpty()) {
-            throw new IllegalStateException("a majority " + reachable + " of the voters " + current.voters() + " is up, but only " + upToDate + " have all committed entries");
+            throw new IllegalStateException("a majority " + reachable + " of the voters " + current.voters()
+                    + " is up, but only " + upToDate + " have all committed entries");
         }
         return eligible.get(random.nextInt(eligible.size()));
     }

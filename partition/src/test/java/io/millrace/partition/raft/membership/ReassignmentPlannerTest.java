@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.membership;
 
-import io.millrace.partition.raft.model.NodeId;
-import io.millrace.partition.raft.core.RaftHarness;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.core.RaftHarness;
 import io.millrace.partition.raft.membership.Membership.MemberType;
+import io.millrace.partition.raft.model.NodeId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableSet;
@@ -48,7 +48,9 @@ class ReassignmentPlannerTest {
     void removesUnavailableVoterFirst() {
         Reassignment reassignment = new Reassignment(1, voters(1, 2, 3), 4, 5, 6);
         reassignment.unavailable.add(node(3));
-        assertThat(reassignment.runToCompletion()).contains("remove 3", "remove 2").containsSubsequence("remove 3", "remove 2");
+        assertThat(reassignment.runToCompletion())
+                .contains("remove 3", "remove 2")
+                .containsSubsequence("remove 3", "remove 2");
     }
 
     @Test
@@ -64,7 +66,9 @@ class ReassignmentPlannerTest {
     void unavailableLearnerDoesNotBlockOthers() {
         Reassignment reassignment = new Reassignment(1, voters(1, 2, 3), 4, 5, 6);
         reassignment.unavailable.add(node(4));
-        assertThat(reassignment.runToCompletion()).contains("promote 5", "promote 6").doesNotContain("promote 4");
+        assertThat(reassignment.runToCompletion())
+                .contains("promote 5", "promote 6")
+                .doesNotContain("promote 4");
         assertThat(reassignment.current.toString()).isEqualTo("1, 4 learner, 5, 6");
     }
 
@@ -99,8 +103,10 @@ class ReassignmentPlannerTest {
             if (random.nextInt(8) == 0) { // the controller changes the target
                 reassignment.target.clear();
                 reassignment.target.addAll(randomNodes(random));
-                reassignment.votersMax = Math.max(reassignment.votersMax, reassignment.current.voters().size());
-                reassignment.votersMin = Math.min(reassignment.votersMin, reassignment.current.voters().size());
+                reassignment.votersMax = Math.max(
+                        reassignment.votersMax, reassignment.current.voters().size());
+                reassignment.votersMin = Math.min(
+                        reassignment.votersMin, reassignment.current.voters().size());
             }
             NodeId any = node(1 + random.nextInt(NODES));
             if (random.nextBoolean()) {
@@ -163,7 +169,8 @@ class ReassignmentPlannerTest {
             votersMin = Math.min(votersMin, target.size());
             votersMax = Math.max(votersMax, target.size() + 1);
             Optional<ReassignmentPlanner.Step> next = ReassignmentPlanner.next(current, leader, target, false, this);
-            assertThat(ReassignmentPlanner.isDone(current, target) && next.isPresent()).isFalse();
+            assertThat(ReassignmentPlanner.isDone(current, target) && next.isPresent())
+                    .isFalse();
             return next.map(this::apply);
         }
 

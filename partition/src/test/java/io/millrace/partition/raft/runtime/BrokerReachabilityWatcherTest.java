@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.replica.ReplicaGroup;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
+import io.millrace.partition.replica.ReplicaGroup;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;

@@ -19,7 +19,8 @@ class DataLossDetectorTest {
     void bootstrapMemberWithoutStateIsNew() {
         assertThat(replacement(HardState.INITIAL, LogState.NEVER_CREATED, NO_ENTRIES, true))
                 .isEmpty();
-        assertThat(replacement(HardState.INITIAL, LogState.PRESENT, NO_ENTRIES, true)).isEmpty();
+        assertThat(replacement(HardState.INITIAL, LogState.PRESENT, NO_ENTRIES, true))
+                .isEmpty();
     }
 
     @Test
@@ -66,7 +67,8 @@ class DataLossDetectorTest {
                 .contains(HardState.recovering(0, Optional.empty(), 8));
     }
 
-    private static Optional<HardState> replacement(HardState journal, LogState logState, LogPosition last, boolean isBootstrapMember) {
+    private static Optional<HardState> replacement(
+            HardState journal, LogState logState, LogPosition last, boolean isBootstrapMember) {
         return DataLossDetector.replacementHardState(journal, logState, last, isBootstrapMember, () -> 42);
     }
 }

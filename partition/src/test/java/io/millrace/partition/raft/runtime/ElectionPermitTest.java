@@ -32,7 +32,9 @@ class ElectionPermitTest {
         permit.releaseIfDone(true, DURATION_MILLIS - 1);
         assertThat(another.acquire(false)).isFalse();
         permit.releaseIfDone(false, DURATION_MILLIS - 1);
-        assertThat(permit.request(TIMEOUT, DURATION_MILLIS)).as("the other member holds the permit").isEmpty();
+        assertThat(permit.request(TIMEOUT, DURATION_MILLIS))
+                .as("the other member holds the permit")
+                .isEmpty();
     }
 
     @Test

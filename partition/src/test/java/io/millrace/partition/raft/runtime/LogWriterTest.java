@@ -1,6 +1,5 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.replica.ReplicaGroup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
@@ -8,14 +7,15 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.millrace.partition.raft.log.LogCorruptedException;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SimulatedStorage;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.protocol.FlushPolicy;
 import java.io.IOException;
 import java.util.List;
@@ -95,7 +95,8 @@ public class LogWriterTest {
     }
 
     private static LogWriter.Write write(long epoch, OptionalLong truncateFrom, long index) {
-        return new LogWriter.Write(epoch, truncateFrom, List.of(new Entry(index, epoch, EntryType.DATA, Payload.EMPTY)));
+        return new LogWriter.Write(
+                epoch, truncateFrom, List.of(new Entry(index, epoch, EntryType.DATA, Payload.EMPTY)));
     }
 
     @Test
@@ -107,7 +108,9 @@ public class LogWriterTest {
                         .mapToObj(index -> write(1, OptionalLong.empty(), index))
                         .toArray(LogWriter.Command[]::new));
         listener.expectMessage(new LogWriter.Durable(1, new LogPosition(count, 1)));
-        assertThat(storage.writes()).as("header, entries, preallocation, flush marker").isLessThanOrEqualTo(4);
+        assertThat(storage.writes())
+                .as("header, entries, preallocation, flush marker")
+                .isLessThanOrEqualTo(4);
     }
 
     @Test

@@ -1,10 +1,5 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.cache.OpenLogs;
 import static io.millrace.partition.raft.runtime.RaftActorTest.SECOND;
 import static io.millrace.partition.raft.runtime.RaftActorTest.SELF;
 import static io.millrace.partition.raft.runtime.RaftActorTest.THIRD;
@@ -14,17 +9,22 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.FishingOutcomes;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.persistence.testkit.javadsl.EventSourcedBehaviorTestKit;
+import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.log.storage.Storage;
-import io.millrace.partition.raft.model.Entry;
-import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.MembershipCodec;
 import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.model.EntryType;
+import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
-import io.millrace.partition.raft.leader.RaftStatus;
+import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.replica.ReplicaGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -74,7 +74,8 @@ class RaftActorJournalTest {
 
         for (int step = 0; step < crashPoints.size(); step++) {
             CrashPoint crashPoint = crashPoints.get(step);
-            int possible = step + 1 < crashPoints.size() ? crashPoints.get(step + 1).events() : journal.size();
+            int possible =
+                    step + 1 < crashPoints.size() ? crashPoints.get(step + 1).events() : journal.size();
             for (int events = crashPoint.events(); events <= possible; events++) {
                 disk.switchTo(copy(crashPoint.directory(), root.resolve("after-" + step + "-with-" + events)));
                 // Do not use initialize(), which first starts the member with an empty journal.
@@ -173,7 +174,8 @@ class RaftActorJournalTest {
                         : FishingOutcomes.continueAndIgnore());
     }
 
-    private CrashPoint crashPoint(Path root, SwappableDisk disk, List<TermAndVote> journal, LogPosition last) throws IOException {
+    private CrashPoint crashPoint(Path root, SwappableDisk disk, List<TermAndVote> journal, LogPosition last)
+            throws IOException {
         Path kept = root.resolve("moment-" + journal.size() + "-" + last);
         return new CrashPoint(journal.size(), copy(disk.directory, kept), last);
     }

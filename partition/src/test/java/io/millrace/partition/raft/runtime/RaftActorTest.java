@@ -1,17 +1,5 @@
 package io.millrace.partition.raft.runtime;
 
-import io.millrace.partition.replica.recovery.PartitionStateMachine;
-import io.millrace.partition.replica.TestDisk;
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.routing.PeerRouter;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
-import io.millrace.partition.raft.log.cache.ReplicaLog;
-import io.millrace.partition.raft.log.cache.OpenLogs;
-import io.millrace.partition.metrics.ReplicaMetrics;
-import io.millrace.partition.metrics.LedPartitions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -21,23 +9,35 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import akka.persistence.testkit.javadsl.SnapshotTestKit;
-import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.metrics.LedPartitions;
+import io.millrace.partition.metrics.ReplicaMetrics;
+import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.log.cache.CacheBudget;
+import io.millrace.partition.raft.log.cache.OpenLogs;
+import io.millrace.partition.raft.log.cache.ReplicaLog;
 import io.millrace.partition.raft.log.segment.LogSettings;
 import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
+import io.millrace.partition.raft.membership.Membership;
+import io.millrace.partition.raft.message.HardState;
+import io.millrace.partition.raft.message.Message;
+import io.millrace.partition.raft.message.TransferRejection;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
-import io.millrace.partition.raft.message.HardState;
 import io.millrace.partition.raft.model.LogPosition;
-import io.millrace.partition.raft.membership.Membership;
-import io.millrace.partition.raft.message.Message;
 import io.millrace.partition.raft.model.NodeId;
 import io.millrace.partition.raft.model.Payload;
 import io.millrace.partition.raft.model.RaftSettings;
-import io.millrace.partition.raft.leader.RaftStatus;
 import io.millrace.partition.raft.model.Role;
-import io.millrace.partition.raft.message.TransferRejection;
+import io.millrace.partition.raft.routing.PeerRouter;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.raft.routing.ReplicaMessage;
 import io.millrace.partition.raft.routing.ReplicaMessage.PeerMessage;
+import io.millrace.partition.raft.transport.PeerTransport;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.TestDisk;
+import io.millrace.partition.replica.recovery.PartitionStateMachine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -208,7 +208,9 @@ class RaftActorTest {
             return null;
         });
         TestProbe<String> next = KIT.createTestProbe();
-        assertThat(electionLimiter.newTicket(() -> next.getRef().tell("granted")).acquire(false))
+        assertThat(electionLimiter
+                        .newTicket(() -> next.getRef().tell("granted"))
+                        .acquire(false))
                 .isFalse();
         deliver(new Message.AppendRequest(SECOND, SELF, 3, LogPosition.ZERO, List.of(), 0));
         next.expectMessage(ReplicaGroup.TIMEOUT, "granted");
@@ -242,7 +244,9 @@ class RaftActorTest {
         member.tell(RaftCommand.Campaign.INSTANCE);
         TestProbe<String> next = KIT.createTestProbe();
         assertThat(status().hardState().term()).isZero();
-        assertThat(electionLimiter.newTicket(() -> next.getRef().tell("granted")).acquire(false))
+        assertThat(electionLimiter
+                        .newTicket(() -> next.getRef().tell("granted"))
+                        .acquire(false))
                 .isFalse();
         KIT.stop(member, ReplicaGroup.TIMEOUT);
         next.expectMessage(ReplicaGroup.TIMEOUT, "granted");

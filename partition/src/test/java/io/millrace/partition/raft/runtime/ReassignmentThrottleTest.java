@@ -53,7 +53,9 @@ class ReassignmentThrottleTest {
         ReassignmentThrottle throttle = new ReassignmentThrottle(() -> 10 * MIB);
         assertThat(throttle.reserve(MIB, 0)).isZero();
         assertThat(throttle.reserve(MIB, 3_600_000)).isZero();
-        assertThat(throttle.reserve(MIB, 3_600_000)).as("100 ms of burst capacity").isZero();
+        assertThat(throttle.reserve(MIB, 3_600_000))
+                .as("100 ms of burst capacity")
+                .isZero();
         assertThat(throttle.reserve(MIB, 3_600_000)).isEqualTo(100);
     }
 

@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.transport;
 
-import io.millrace.partition.raft.routing.GroupKey;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.routing.GroupKey;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -167,7 +167,8 @@ class PeerConnectionsTest {
             assertThat(frame.get(1)).isEqualTo((byte) expected[senderId]);
             for (int at = 2; at < frame.limit(); at++) {
                 if (frame.get(at) != frame.get(1)) {
-                    throw new AssertionError("byte " + at + " of frame " + expected[senderId] + " belongs to another frame");
+                    throw new AssertionError(
+                            "byte " + at + " of frame " + expected[senderId] + " belongs to another frame");
                 }
             }
             expected[senderId]++;

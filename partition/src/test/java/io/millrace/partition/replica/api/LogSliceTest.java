@@ -1,11 +1,11 @@
 package io.millrace.partition.replica.api;
 
-import io.millrace.partition.replica.ReplicaGroup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.protocol.record.RecordBatch;
 import java.nio.ByteBuffer;
 import java.util.List;

@@ -1,25 +1,25 @@
 package io.millrace.partition.replica.fetch;
 
-import io.millrace.partition.replica.api.ReadMode;
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.PartitionCommand;
-import io.millrace.partition.replica.api.LeaderObserved;
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.millrace.partition.raft.log.cache.OffsetAndTimestamp;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.raft.routing.ReplicaMessage;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.api.LeaderObserved;
+import io.millrace.partition.replica.api.PartitionCommand;
+import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.partition.replica.api.PartitionReply.Fetched;
 import io.millrace.partition.replica.api.PartitionReply.NotLeader;
 import io.millrace.partition.replica.api.PartitionReply.OffsetOutOfRange;
 import io.millrace.partition.replica.api.PartitionReply.Offsets;
 import io.millrace.partition.replica.api.PartitionReply.Overloaded;
 import io.millrace.partition.replica.api.PartitionReply.Produced;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.ReadMode;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.RecordBatchBuilder;
@@ -178,10 +178,10 @@ class ReadHandlerTest {
             group.stop(follower);
             group.isolate(follower);
             group.start(follower);
-            kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
-                            fetch(group.replica(follower), 0, 0, COMMITTED))
-                    .as("open")
-                    .isInstanceOf(Fetched.class));
+            kit.createTestProbe()
+                    .awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(fetch(group.replica(follower), 0, 0, COMMITTED))
+                            .as("open")
+                            .isInstanceOf(Fetched.class));
             TestProbe<PartitionReply> probe = kit.createTestProbe();
             group.replica(follower)
                     .tell(new PartitionCommand.GetOffsets(1, OptionalLong.empty(), COMMITTED, probe.getRef()));

@@ -1,20 +1,20 @@
 package io.millrace.partition.replica.produce;
 
-import io.millrace.partition.replica.api.ProposalCounters;
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.partition.replica.api.LogSlice;
-import io.millrace.partition.replica.ReplicaGroup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
+import io.millrace.partition.producer.ProducerState;
+import io.millrace.partition.producer.SequenceVerdict;
+import io.millrace.partition.producer.WriteVerdict;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionCommand.Produce;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.PartitionSettings;
+import io.millrace.partition.replica.api.ProposalCounters;
 import io.millrace.partition.replica.produce.ProposalBatcher.AssignedRequest;
 import io.millrace.partition.replica.produce.ProposalBatcher.Proposal;
-import io.millrace.partition.producer.SequenceVerdict;
-import io.millrace.partition.producer.ProducerState;
-import io.millrace.partition.producer.WriteVerdict;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -28,7 +28,8 @@ class ProposalBatcherTest {
     private long nowNanos;
     private final List<Long> commitNanos = new ArrayList<>();
     private ProposalBatcher proposals = new ProposalBatcher(
-            new PartitionSettings(1 << 20, 1 << 20, 3, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 0),
+            new PartitionSettings(
+                    1 << 20, 1 << 20, 3, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 0),
             () -> nowNanos,
             commitNanos::add);
     private final ProducerState producerState = new ProducerState(Optional.empty());
@@ -79,13 +80,21 @@ class ProposalBatcherTest {
     }
 
     private void recordResponse(AssignedRequest assigned) {
-        responses.add(assigned.request().requestId() + " at " + assigned.baseOffset() + (assigned.repeated() ? " again" : ""));
+        responses.add(assigned.request().requestId() + " at " + assigned.baseOffset()
+                + (assigned.repeated() ? " again" : ""));
     }
 
     private void lingerFiveMillis(int bytesMax, int requestsMax) {
         proposals = new ProposalBatcher(
                 new PartitionSettings(
-                        1 << 20, bytesMax, 3, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, requestsMax, 5),
+                        1 << 20,
+                        bytesMax,
+                        3,
+                        1,
+                        1 << 20,
+                        PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS,
+                        requestsMax,
+                        5),
                 () -> nowNanos,
                 commitNanos::add);
     }
@@ -256,11 +265,13 @@ class ProposalBatcherTest {
     @Test
     void rejectedRequestReleasesItsQueueCapacityExactlyOnce() {
         ProposalBatcher small = new ProposalBatcher(
-                new PartitionSettings(1, 1 << 20, 2, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 0),
+                new PartitionSettings(
+                        1, 1 << 20, 2, 1, 1 << 20, PartitionSettings.DEFAULT_PRODUCER_EXPIRY_MILLIS, 1_024, 0),
                 () -> nowNanos,
                 commitNanos::add);
         for (int round = 0; round < 3; round++) {
-            Produce request = new Produce(++requestId, ReplicaGroup.batchOf(PRODUCER, 0, 9, "gap"), 1, REPLY_TO.getRef());
+            Produce request =
+                    new Produce(++requestId, ReplicaGroup.batchOf(PRODUCER, 0, 9, "gap"), 1, REPLY_TO.getRef());
             assertThat(small.offer(request)).isTrue();
             assertThat(small.offer(request)).isFalse();
             small.next(0, 1, sequencer);

@@ -1,17 +1,17 @@
 package io.millrace.partition.replica.recovery;
 
-import io.millrace.partition.replica.api.PartitionSettings;
-import io.millrace.partition.replica.TestDisk;
-import io.millrace.partition.replica.ReplicaGroup;
-import io.millrace.partition.raft.routing.ReplicaId;
-import io.millrace.partition.raft.log.storage.DiskSpace;
-import io.millrace.partition.raft.log.storage.Disk;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.storage.Disk;
+import io.millrace.partition.raft.log.storage.DiskSpace;
 import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.routing.ReplicaId;
+import io.millrace.partition.replica.ReplicaGroup;
+import io.millrace.partition.replica.TestDisk;
+import io.millrace.partition.replica.api.PartitionSettings;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.util.concurrent.CompletableFuture;

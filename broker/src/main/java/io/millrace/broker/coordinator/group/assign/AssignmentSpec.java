@@ -51,7 +51,8 @@ public record AssignmentSpec(List<Member> members, SortedMap<PartitionKey, Set<S
     public Map<Long, List<Member>> subscribers() {
         Map<Long, List<Member>> subscribers = new HashMap<>();
         for (Member member : members) {
-            member.topicIds().forEach(topic -> subscribers.computeIfAbsent(topic, id -> new ArrayList<>())
+            member.topicIds().forEach(topic -> subscribers
+                    .computeIfAbsent(topic, id -> new ArrayList<>())
                     .add(member));
         }
         return subscribers;

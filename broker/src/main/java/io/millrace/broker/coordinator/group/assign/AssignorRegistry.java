@@ -88,7 +88,9 @@ public final class AssignorRegistry {
         Set<PartitionKey> assigned = new HashSet<>();
         for (AssignmentSpec.Member member : spec.members()) {
             for (PartitionKey partition : assignment.getOrDefault(member.id(), Set.of())) {
-                if (!spec.partitions().containsKey(partition) || !member.subscribesTo(partition) || !assigned.add(partition)) {
+                if (!spec.partitions().containsKey(partition)
+                        || !member.subscribesTo(partition)
+                        || !assigned.add(partition)) {
                     return false;
                 }
             }

@@ -31,7 +31,8 @@ final class RangeAssignor implements Assignor {
             List<AssignmentSpec.Member> subscribers = subscribersByTopic.getOrDefault(topic, List.of());
             int next = 0;
             for (int i = 0; i < subscribers.size(); i++) {
-                int count = partitions.size() / subscribers.size() + (i < partitions.size() % subscribers.size() ? 1 : 0);
+                int count =
+                        partitions.size() / subscribers.size() + (i < partitions.size() % subscribers.size() ? 1 : 0);
                 for (PartitionKey partition : partitions.subList(next, next + count)) {
                     assignment.assign(partition, subscribers.get(i));
                 }

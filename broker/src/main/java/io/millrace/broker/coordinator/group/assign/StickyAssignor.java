@@ -58,7 +58,8 @@ final class StickyAssignor implements Assignor {
      */
     private record PartitionClass(int subscriberSet, Set<String> racks, boolean fresh) {}
 
-    private record Move(PartitionKey partition, AssignmentSpec.Member to, int count, boolean improvesLocality, boolean fresh) {
+    private record Move(
+            PartitionKey partition, AssignmentSpec.Member to, int count, boolean improvesLocality, boolean fresh) {
         static final Comparator<Move> BEST_FIRST = Comparator.comparingInt(Move::count)
                 .thenComparing(Move::improvesLocality, Comparator.reverseOrder())
                 .thenComparing(Move::fresh, Comparator.reverseOrder())
@@ -82,7 +83,8 @@ final class StickyAssignor implements Assignor {
             this.assignment = new AssignmentBuilder(spec);
             Map<List<String>, Integer> numbers = new HashMap<>();
             subscribers.forEach((topicId, topicSubscribers) -> {
-                List<String> ids = topicSubscribers.stream().map(AssignmentSpec.Member::id).toList();
+                List<String> ids =
+                        topicSubscribers.stream().map(AssignmentSpec.Member::id).toList();
                 subscriberSets.put(topicId, numbers.computeIfAbsent(ids, first -> numbers.size()));
             });
         }
@@ -124,9 +126,14 @@ final class StickyAssignor implements Assignor {
                     rackAware ? spec.partitions().getOrDefault(partition, Set.of()) : Set.of(),
                     fresh.contains(partition));
             assignment.ownerOf(partition).ifPresent(before -> classesOf(before)
-                    .computeIfPresent(partitionClass, (same, partitions) -> partitions.remove(partition) && partitions.isEmpty() ? null : partitions));
+                    .computeIfPresent(
+                            partitionClass,
+                            (same, partitions) ->
+                                    partitions.remove(partition) && partitions.isEmpty() ? null : partitions));
             assignment.assign(partition, to);
-            classesOf(to).computeIfAbsent(partitionClass, added -> new TreeSet<>()).add(partition);
+            classesOf(to)
+                    .computeIfAbsent(partitionClass, added -> new TreeSet<>())
+                    .add(partition);
         }
 
         private Map<PartitionClass, NavigableSet<PartitionKey>> classesOf(AssignmentSpec.Member member) {

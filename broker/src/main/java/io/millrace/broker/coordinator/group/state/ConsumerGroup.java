@@ -46,7 +46,8 @@ public final class ConsumerGroup {
         List<CoordinatorRecord> records = new ArrayList<>();
         records.add(new CoordinatorRecord.GroupRecord(name, epoch, emptyMillis));
         members.forEach((id, member) -> records.add(new CoordinatorRecord.MemberRecord(name, id, member)));
-        offsets.forEach((partition, committed) -> records.add(new CoordinatorRecord.OffsetRecord(name, partition, committed)));
+        offsets.forEach(
+                (partition, committed) -> records.add(new CoordinatorRecord.OffsetRecord(name, partition, committed)));
         return records;
     }
 

@@ -24,7 +24,8 @@ public sealed interface CoordinatorRecord {
 
     record MemberTombstone(String group, String memberId) implements CoordinatorRecord {}
 
-    record OffsetRecord(String group, PartitionKey partition, OffsetAndMetadata committed) implements CoordinatorRecord {}
+    record OffsetRecord(String group, PartitionKey partition, OffsetAndMetadata committed)
+            implements CoordinatorRecord {}
 
     record OffsetTombstone(String group, PartitionKey partition) implements CoordinatorRecord {}
 }

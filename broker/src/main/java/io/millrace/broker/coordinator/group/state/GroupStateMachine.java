@@ -160,8 +160,7 @@ public final class GroupStateMachine {
                 .membership()
                 .map(changed -> changed.withTimeoutsNotBelow(member.membership()))
                 .orElse(member.membership());
-        Optional<ApiError> problem =
-                heartbeat.membership().flatMap(changed -> validate(changed, member.membership()));
+        Optional<ApiError> problem = heartbeat.membership().flatMap(changed -> validate(changed, member.membership()));
         if (problem.isPresent()) {
             return error(problem.get());
         }
@@ -188,7 +187,9 @@ public final class GroupStateMachine {
      */
     private static ApiError epochAheadError(String memberId, long epoch, Member known) {
         return new ApiError.CoordinatorUnavailable(
-                "member '" + memberId + "' sent epoch " + epoch + ", but this coordinator has epoch " + known.epoch() + "; either the coordinator is being replaced, or the epoch is invalid" + " and the member must rejoin with epoch 0");
+                "member '" + memberId + "' sent epoch " + epoch + ", but this coordinator has epoch " + known.epoch()
+                        + "; either the coordinator is being replaced, or the epoch is invalid"
+                        + " and the member must rejoin with epoch 0");
     }
 
     private GroupReply join(GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
@@ -228,7 +229,8 @@ public final class GroupStateMachine {
         // This may be a delayed duplicate of a join whose member has expired. This fences that member's earlier epoch.
         sessions.observeEpoch(key, epoch);
         ConsumerGroup group = table.group(name).orElseThrow();
-        if (previousInstance.isEmpty() || !previousInstance.get().getValue().membership().equals(membership)) {
+        if (previousInstance.isEmpty()
+                || !previousInstance.get().getValue().membership().equals(membership)) {
             updateTargets(group, decision);
         }
         reconcile(group, decision);
@@ -264,12 +266,14 @@ public final class GroupStateMachine {
      * Completes the revocations that a heartbeat confirms, and returns whether there were any. A heartbeat confirms
      * only partitions that were granted in its epoch or earlier.
      */
-    private boolean confirmRevocations(SessionTracker.Key key, GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
+    private boolean confirmRevocations(
+            SessionTracker.Key key, GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
         Member member = table.group(key.group())
                 .flatMap(group -> group.member(key.memberId()))
                 .orElseThrow();
         SortedMap<PartitionKey, Long> remaining = member.revokingSince();
-        boolean released = remaining.entrySet()
+        boolean released = remaining
+                .entrySet()
                 .removeIf(held -> held.getValue() <= heartbeat.epoch()
                         && !heartbeat.owned().contains(held.getKey()));
         if (released) {
@@ -278,7 +282,8 @@ public final class GroupStateMachine {
         return released;
     }
 
-    private void updateRevoking(SessionTracker.Key key, Member member, SortedMap<PartitionKey, Long> remaining, DecisionBuilder decision) {
+    private void updateRevoking(
+            SessionTracker.Key key, Member member, SortedMap<PartitionKey, Long> remaining, DecisionBuilder decision) {
         decision.emit(new CoordinatorRecord.MemberRecord(key.group(), key.memberId(), member.withRevoking(remaining)));
         if (remaining.isEmpty()) {
             sessions.finishRevocation(key);
@@ -377,7 +382,8 @@ public final class GroupStateMachine {
                         group.name(), id, member.withOwned(owned, revoking, decision.newEpoch(group.name()))));
             }
             if (revokes) {
-                sessions.startRevocation(new SessionTracker.Key(group.name(), id), member.membership(), decision.nowMillis);
+                sessions.startRevocation(
+                        new SessionTracker.Key(group.name(), id), member.membership(), decision.nowMillis);
             }
         }
     }
@@ -419,7 +425,8 @@ public final class GroupStateMachine {
             } else if (topics.isDeleted(offset.partition())) {
                 outcomes.add(notCommitted(new ApiError.UnknownTopic(offset.topic())));
             } else {
-                outcomes.add(new GroupReply.CommitOutcome(Optional.of(commit(commit, offset, decision)), Optional.empty()));
+                outcomes.add(
+                        new GroupReply.CommitOutcome(Optional.of(commit(commit, offset, decision)), Optional.empty()));
             }
         }
         return new GroupReply.OffsetsCommitted(outcomes);
@@ -448,7 +455,8 @@ public final class GroupStateMachine {
     private void markInUse(String name, DecisionBuilder decision) {
         Optional<ConsumerGroup> group = table.group(name);
         if (group.isEmpty() || group.get().emptyMillis() > 0) {
-            decision.emit(new CoordinatorRecord.GroupRecord(name, group.map(ConsumerGroup::epoch).orElse(0L), 0));
+            decision.emit(new CoordinatorRecord.GroupRecord(
+                    name, group.map(ConsumerGroup::epoch).orElse(0L), 0));
         }
         emptySince.put(name, decision.nowMillis);
     }
@@ -467,7 +475,8 @@ public final class GroupStateMachine {
                 return error(epochAheadError(fetch.memberId(), fetch.epoch(), member.get()));
             }
         }
-        List<GroupReply.OffsetEntry> offsets = group.map(GroupStateMachine::offsetsOf).orElse(List.of());
+        List<GroupReply.OffsetEntry> offsets =
+                group.map(GroupStateMachine::offsetsOf).orElse(List.of());
         return new GroupReply.Offsets(
                 offsets,
                 names(offsets.stream().map(GroupReply.OffsetEntry::partition).toList()));
@@ -533,7 +542,9 @@ public final class GroupStateMachine {
     /** Expires sessions, revocations and empty groups. See {@link #nextDeadlineMillis}. */
     public Decision expire(long nowMillis) {
         DecisionBuilder decision = new DecisionBuilder(table, nowMillis);
-        for (Optional<SessionTracker.Key> due = sessions.due(nowMillis); due.isPresent(); due = sessions.due(nowMillis)) {
+        for (Optional<SessionTracker.Key> due = sessions.due(nowMillis);
+                due.isPresent();
+                due = sessions.due(nowMillis)) {
             SessionTracker.Key key = due.get();
             ConsumerGroup group = table.group(key.group()).orElseThrow();
             if (sessions.isExpired(key, nowMillis)) {

@@ -18,7 +18,8 @@ public final class GroupTable {
     public void apply(CoordinatorRecord record) {
         if (record instanceof CoordinatorRecord.GroupTombstone tombstone) {
             groups.remove(tombstone.group());
-        } else if (record instanceof CoordinatorRecord.MemberTombstone || record instanceof CoordinatorRecord.OffsetTombstone) {
+        } else if (record instanceof CoordinatorRecord.MemberTombstone
+                || record instanceof CoordinatorRecord.OffsetTombstone) {
             group(record.group()).ifPresent(known -> known.apply(record));
         } else {
             groups.computeIfAbsent(record.group(), ConsumerGroup::new).apply(record);

@@ -64,8 +64,9 @@ final class SessionTracker {
     void acknowledgeRevocation(Key key, long untilMillis) {
         change(
                 key,
-                session -> session.revocationDeadlineMillis =
-                        session.revocationDeadlineMillis == NEVER ? NEVER : Math.min(session.revocationDeadlineMillis, untilMillis));
+                session -> session.revocationDeadlineMillis = session.revocationDeadlineMillis == NEVER
+                        ? NEVER
+                        : Math.min(session.revocationDeadlineMillis, untilMillis));
     }
 
     /** Clears the revocation deadline, because the member has released all revoked partitions. */

@@ -31,8 +31,10 @@ final class SubscriptionPatterns {
 
     /** Returns why the pattern is invalid, or empty if it is valid. */
     static Optional<String> validate(String pattern) {
-        BigInteger repetitions =
-                COUNTED.matcher(pattern).results().map(SubscriptionPatterns::count).reduce(BigInteger.ONE, BigInteger::multiply);
+        BigInteger repetitions = COUNTED.matcher(pattern)
+                .results()
+                .map(SubscriptionPatterns::count)
+                .reduce(BigInteger.ONE, BigInteger::multiply);
         if (repetitions.compareTo(BigInteger.valueOf(REPETITIONS_MAX)) > 0) {
             return Optional.of("the product of the repetition counts exceeds " + REPETITIONS_MAX);
         }

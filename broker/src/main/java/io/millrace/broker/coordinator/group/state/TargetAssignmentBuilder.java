@@ -1,7 +1,7 @@
 package io.millrace.broker.coordinator.group.state;
 
-import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.assign.AssignmentSpec;
+import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -35,7 +35,8 @@ final class TargetAssignmentBuilder {
         return assignors.assign(assignorOf(group), new AssignmentSpec(members, partitions));
     }
 
-    private Set<Long> resolveSubscription(MemberSettings membership, TopicsSnapshot topics, SortedMap<PartitionKey, Set<String>> partitions) {
+    private Set<Long> resolveSubscription(
+            MemberSettings membership, TopicsSnapshot topics, SortedMap<PartitionKey, Set<String>> partitions) {
         Set<Long> ids = new TreeSet<>();
         List<TopicsSnapshot.Topic> subscribed = new ArrayList<>();
         if (membership.pattern().isEmpty()) {

@@ -60,7 +60,8 @@ class AssignorRegistryTest {
 
     @Property(tries = 300)
     void countsDifferByAtMostOneWithEqualSubscriptions(@ForAll long seed) {
-        for (String name : List.of(AssignorRegistry.STICKY, AssignorRegistry.RACK_AWARE, AssignorRegistry.ROUND_ROBIN)) {
+        for (String name :
+                List.of(AssignorRegistry.STICKY, AssignorRegistry.RACK_AWARE, AssignorRegistry.ROUND_ROBIN)) {
             AssignmentSpec spec = random(seed, true);
             Map<String, SortedSet<PartitionKey>> assignment = ASSIGNORS.assign(name, spec);
 
@@ -218,7 +219,8 @@ class AssignorRegistryTest {
         }
     }
 
-    private static SortedSet<PartitionKey> of(Map<String, SortedSet<PartitionKey>> assignment, AssignmentSpec.Member member) {
+    private static SortedSet<PartitionKey> of(
+            Map<String, SortedSet<PartitionKey>> assignment, AssignmentSpec.Member member) {
         return Optional.ofNullable(assignment.get(member.id())).orElseThrow();
     }
 
@@ -270,7 +272,8 @@ class AssignorRegistryTest {
                 current.add(random.nextInt(10) == 0 ? new PartitionKey(99, k) : all.get(random.nextInt(all.size())));
             }
             String rack = random.nextInt(5) == 0 ? "" : RACKS.get(random.nextInt(3));
-            members.add(new AssignmentSpec.Member("m" + random.nextInt(1_000) + "-" + i, "n" + i, rack, subscribed, current));
+            members.add(new AssignmentSpec.Member(
+                    "m" + random.nextInt(1_000) + "-" + i, "n" + i, rack, subscribed, current));
         }
         return new AssignmentSpec(members, partitions);
     }

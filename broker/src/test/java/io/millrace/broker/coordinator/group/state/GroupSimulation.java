@@ -158,14 +158,16 @@ final class GroupSimulation implements SimulatedMembers.Environment {
         commit();
         int from = log.size();
         for (CoordinatorRecord record : coordinator.machine.table().records()) {
-            if (bug != InjectedBug.FORGETS_OFFSETS_IN_CHECKPOINTS || !(record instanceof CoordinatorRecord.OffsetRecord)) {
+            if (bug != InjectedBug.FORGETS_OFFSETS_IN_CHECKPOINTS
+                    || !(record instanceof CoordinatorRecord.OffsetRecord)) {
                 append(record);
             }
         }
         // Only whole segments are deleted, so some records before the checkpoint remain.
         logStart = from - random.nextInt(from - logStart + 1);
         if (bug == InjectedBug.NONE && !replay(logStart, log.size()).equals(fullState)) {
-            throw new InvariantViolation("the log from " + logStart + " on yields a different state than the whole log");
+            throw new InvariantViolation(
+                    "the log from " + logStart + " on yields a different state than the whole log");
         }
     }
 

@@ -34,7 +34,8 @@ class GroupStateMachineTest {
     }
 
     private static TopicsSnapshot topics(int partitions, long asOf) {
-        return new TopicsSnapshot(List.of(new TopicsSnapshot.Topic("t", 7, java.util.Collections.nCopies(partitions, Set.of()))), asOf);
+        return new TopicsSnapshot(
+                List.of(new TopicsSnapshot.Topic("t", 7, java.util.Collections.nCopies(partitions, Set.of()))), asOf);
     }
 
     private static PartitionKey p(int partition) {
@@ -437,7 +438,8 @@ class GroupStateMachineTest {
     @Test
     void memberCannotShortenItsTimeouts() {
         long epoch = assigned(join("a", of("t"))).memberEpoch();
-        MemberSettings shorter = new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", SESSION - 1, REBALANCE - 1);
+        MemberSettings shorter =
+                new MemberSettings(new TreeSet<>(Set.of("t")), "", "", "", "", SESSION - 1, REBALANCE - 1);
         assigned(handle(new GroupCommand.Heartbeat(G, "a", epoch, Optional.of(shorter), new TreeSet<>())));
         assertThat(machine.table()
                         .group(G)

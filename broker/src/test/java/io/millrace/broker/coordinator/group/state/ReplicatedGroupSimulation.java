@@ -3,9 +3,9 @@ package io.millrace.broker.coordinator.group.state;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.sim.ObservableStateMachine;
 import io.millrace.partition.sim.SimulatedBrokers;
 import io.millrace.partition.sim.SimulatedGroup;
-import io.millrace.partition.sim.ObservableStateMachine;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.List;
@@ -70,7 +70,9 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
         members.heal();
         brokers.runUntil(() -> "rest: " + members.instability(latest), SimulatedMembers.SETTLE, () -> {
             members.checkOwners();
-            return brokers.eventCount() % 100 == 0 && members.instability(latest).isEmpty() && partition.hasConverged();
+            return brokers.eventCount() % 100 == 0
+                    && members.instability(latest).isEmpty()
+                    && partition.hasConverged();
         });
     }
 
@@ -229,7 +231,9 @@ final class ReplicatedGroupSimulation implements SimulatedMembers.Environment {
                 decisionsInWrite = writer.pending.size();
                 append(new Write(
                         ++writeCount,
-                        writer.pending.stream().flatMap(one -> one.records().stream()).toList()));
+                        writer.pending.stream()
+                                .flatMap(one -> one.records().stream())
+                                .toList()));
             } else if (write != null && brokers.nowMillis(id) - writtenMillis > WRITE_RETRY_MILLIS) {
                 append(write);
             }

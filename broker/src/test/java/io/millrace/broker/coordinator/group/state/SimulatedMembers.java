@@ -300,7 +300,8 @@ final class SimulatedMembers {
                             GROUP,
                             id,
                             epoch,
-                            List.of(new GroupCommand.PartitionOffset(partition, "t", new OffsetAndMetadata(offset, ""))),
+                            List.of(new GroupCommand.PartitionOffset(
+                                    partition, "t", new OffsetAndMetadata(offset, ""))),
                             false),
                     reply -> {
                         if (reply instanceof GroupReply.OffsetsCommitted done
@@ -319,7 +320,8 @@ final class SimulatedMembers {
             owned.addAll(revoking.keySet());
             Optional<MemberSettings> membership = joined
                     ? Optional.empty()
-                    : Optional.of(new MemberSettings(Collections.emptySortedSet(), "t.*", "", "", "", SESSION, REBALANCE));
+                    : Optional.of(
+                            new MemberSettings(Collections.emptySortedSet(), "t.*", "", "", "", SESSION, REBALANCE));
             send(new GroupCommand.Heartbeat(GROUP, memberId, epoch, membership, owned), reply -> {
                 if (memberId.equals(id) && alive) {
                     whenRunning(() -> onHeartbeatResponse(memberId, number, sent, reply));
@@ -350,7 +352,8 @@ final class SimulatedMembers {
                 if (isNewEpoch) {
                     rebalances++;
                     epoch = assignment.memberEpoch();
-                    applyAssignment(new TreeSet<>(assignment.assignment()), sent); // sorted, so that runs are deterministic
+                    applyAssignment(
+                            new TreeSet<>(assignment.assignment()), sent); // sorted, so that runs are deterministic
                 }
                 if (hadStopped) {
                     revoking.keySet().forEach(positions::remove);
@@ -390,7 +393,10 @@ final class SimulatedMembers {
         }
 
         private void fetchPosition(PartitionKey partition, String memberId, long grantEpoch) {
-            if (!memberId.equals(id) || !assigned.contains(partition) || epoch < grantEpoch || positionIn(partition) != UNKNOWN) {
+            if (!memberId.equals(id)
+                    || !assigned.contains(partition)
+                    || epoch < grantEpoch
+                    || positionIn(partition) != UNKNOWN) {
                 return;
             }
             long before = acknowledged.getOrDefault(partition, 0L);
@@ -433,9 +439,11 @@ final class SimulatedMembers {
             commits++;
             long offset = offsetRecord.committed().offset();
             if (offset < committed.getOrDefault(offsetRecord.partition(), 0L)) {
-                throw new InvariantViolation("the committed offset of " + offsetRecord.partition() + " decreased to " + offset);
+                throw new InvariantViolation(
+                        "the committed offset of " + offsetRecord.partition() + " decreased to " + offset);
             } else if (offset > processedOffsets.getOrDefault(offsetRecord.partition(), 0L)) {
-                throw new InvariantViolation(offsetRecord.partition() + " is committed at " + offset + ", which no member has processed");
+                throw new InvariantViolation(
+                        offsetRecord.partition() + " is committed at " + offset + ", which no member has processed");
             }
             committed.put(offsetRecord.partition(), offset);
         }
@@ -450,8 +458,8 @@ final class SimulatedMembers {
                     if (member.isProcessing(partition)) {
                         String other = processing.put(partition, member.id);
                         if (other != null) {
-                            throw new InvariantViolation(
-                                    "at " + now() + ", " + partition + " is processed by both " + other + " and " + member.id);
+                            throw new InvariantViolation("at " + now() + ", " + partition + " is processed by both "
+                                    + other + " and " + member.id);
                         }
                     }
                 }

@@ -21,7 +21,8 @@ public final class CacheBudget {
     public record Limits(long bytesPerCache, long bytes) {
         public Limits {
             if (bytesPerCache < 0 || bytes < 0) {
-                throw new IllegalArgumentException("cache limits must not be negative: " + bytesPerCache + " bytes per cache, " + bytes + " in total");
+                throw new IllegalArgumentException("cache limits must not be negative: " + bytesPerCache
+                        + " bytes per cache, " + bytes + " in total");
             }
         }
     }

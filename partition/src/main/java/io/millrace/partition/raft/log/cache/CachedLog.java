@@ -1,14 +1,12 @@
 package io.millrace.partition.raft.log.cache;
 
-
 import io.millrace.partition.raft.log.EntriesUnavailableException;
-
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.LogClosedException;
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SnapshotBuilder;
+import io.millrace.partition.raft.log.segment.OffsetReader;
+import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.raft.membership.Configuration;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
@@ -140,7 +138,8 @@ public final class CachedLog implements ReplicaLog {
         if (index.isPresent()) {
             return read(index.getAsLong(), toIndex, maxBytes);
         }
-        CompletionStage<List<Entry>> entries = readAheadCache.take(this, offset)
+        CompletionStage<List<Entry>> entries = readAheadCache
+                .take(this, offset)
                 .map(prefetched -> orElse(prefetched, () -> fromFiles(offset, toIndex, maxBytes)))
                 .orElseGet(() -> fromFiles(offset, toIndex, maxBytes));
         return entries.thenApply(read -> {
@@ -157,7 +156,8 @@ public final class CachedLog implements ReplicaLog {
     /** Returns the read-ahead result. Falls back to a new read if it failed or had no records when it ran. */
     private static CompletionStage<List<Entry>> orElse(
             CompletionStage<List<Entry>> prefetched, Supplier<CompletionStage<List<Entry>>> other) {
-        return prefetched.handle((entries, failure) -> failure == null && lastWithRecords(entries) != null
+        return prefetched
+                .handle((entries, failure) -> failure == null && lastWithRecords(entries) != null
                         ? CompletableFuture.completedFuture(entries)
                         : other.get())
                 .thenCompose(stage -> stage);
@@ -205,8 +205,8 @@ public final class CachedLog implements ReplicaLog {
                             new ValidatedSliceCache.Key(this, offset, maxBytes),
                             monotonicMillis.getAsLong(),
                             () -> slice(offset, toIndex, maxBytes))
-                    .thenAccept(slice ->
-                            slice.ifPresent(read -> prefetchSlices(read.nextOffset(), toIndex, maxBytes, remaining - 1)));
+                    .thenAccept(slice -> slice.ifPresent(
+                            read -> prefetchSlices(read.nextOffset(), toIndex, maxBytes, remaining - 1)));
         }
     }
 
@@ -296,7 +296,10 @@ public final class CachedLog implements ReplicaLog {
 
     /** Builds a snapshot on the given executor, which can take a long time. See {@link SnapshotBuilder#build}. */
     public CompletionStage<Snapshot> buildSnapshot(
-            LogPosition position, Configuration bootstrapConfiguration, StateMachine stateMachine, Executor backgroundExecutor) {
+            LogPosition position,
+            Configuration bootstrapConfiguration,
+            StateMachine stateMachine,
+            Executor backgroundExecutor) {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {

@@ -1,7 +1,7 @@
 package io.millrace.partition.raft.log.cache;
 
-import io.millrace.partition.raft.routing.ReplicaId;
 import io.millrace.partition.raft.log.SegmentedLog;
+import io.millrace.partition.raft.routing.ReplicaId;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;

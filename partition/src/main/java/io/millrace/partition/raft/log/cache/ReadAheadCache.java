@@ -65,7 +65,8 @@ public final class ReadAheadCache {
 
     private boolean evictAbandoned() {
         Iterator<Slot> oldest = slots.values().iterator();
-        if (!oldest.hasNext() || requestCount - oldest.next().requestNumber() < (long) EVICTION_AGE_PER_SLOT * slotsMax) {
+        if (!oldest.hasNext()
+                || requestCount - oldest.next().requestNumber() < (long) EVICTION_AGE_PER_SLOT * slotsMax) {
             return false;
         }
         oldest.remove();

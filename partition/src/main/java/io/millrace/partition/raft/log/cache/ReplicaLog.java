@@ -1,9 +1,9 @@
 package io.millrace.partition.raft.log.cache;
 
-import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.log.FileSlice;
 import io.millrace.partition.raft.log.segment.SegmentSummary;
 import io.millrace.partition.raft.model.Entry;
+import io.millrace.partition.raft.runtime.RaftEvent;
 import io.millrace.partition.raft.snapshot.Snapshot;
 import java.util.List;
 import java.util.Optional;

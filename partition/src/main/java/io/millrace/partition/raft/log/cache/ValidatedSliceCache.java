@@ -96,7 +96,9 @@ public final class ValidatedSliceCache {
             return known.slice();
         }
         CachedSlice prefetchedEntry = prefetched.remove(key);
-        CachedSlice entry = prefetchedEntry != null && prefetchedEntry.isFresh(nowMillis) ? prefetchedEntry : new CachedSlice(check.get(), nowMillis);
+        CachedSlice entry = prefetchedEntry != null && prefetchedEntry.isFresh(nowMillis)
+                ? prefetchedEntry
+                : new CachedSlice(check.get(), nowMillis);
         if (!key.log().isReleased()) {
             target.put(key, entry);
         }

@@ -34,7 +34,8 @@ public final class FrameVerifier {
      * @param limit the exclusive end position
      * @param buffer a direct buffer of at least {@link #CHUNK_BYTES}, used exclusively by this verifier
      */
-    public FrameVerifier(StorageFile file, SegmentHeader header, long position, long index, long limit, ByteBuffer buffer) {
+    public FrameVerifier(
+            StorageFile file, SegmentHeader header, long position, long index, long limit, ByteBuffer buffer) {
         this.file = file;
         this.salt = header.salt();
         this.position = position;

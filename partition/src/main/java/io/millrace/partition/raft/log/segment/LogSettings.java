@@ -19,7 +19,10 @@ public record LogSettings(long segmentBytes, int indexIntervalBytes, int preallo
 
     public LogSettings {
         if (segmentBytes < 1 || indexIntervalBytes < 1 || preallocateBytesMax < 0) {
-            throw new IllegalArgumentException("segment-bytes and index-interval-bytes must be positive and preallocation must not be negative, " + "but they are " + segmentBytes + ", " + indexIntervalBytes + " and " + preallocateBytesMax);
+            throw new IllegalArgumentException(
+                    "segment-bytes and index-interval-bytes must be positive and preallocation must not be negative, "
+                            + "but they are " + segmentBytes + ", " + indexIntervalBytes + " and "
+                            + preallocateBytesMax);
         }
     }
 

@@ -28,7 +28,8 @@ enum RecordBatchOffsetReader implements OffsetReader {
             long baseOffset = bytes.getLong(at + BASE_OFFSET);
             int lastOffsetDelta = bytes.getInt(at + LAST_OFFSET_DELTA);
             if (baseOffset != next || lastOffsetDelta < 0) {
-                throw new IllegalArgumentException("a record batch must begin with offset " + next + ", but has base offset " + baseOffset + " and last offset delta " + lastOffsetDelta);
+                throw new IllegalArgumentException("a record batch must begin with offset " + next
+                        + ", but has base offset " + baseOffset + " and last offset delta " + lastOffsetDelta);
             }
             next = baseOffset + lastOffsetDelta + 1L;
             at = batchEnd;

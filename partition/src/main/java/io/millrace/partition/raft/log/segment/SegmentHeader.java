@@ -73,7 +73,9 @@ public record SegmentHeader(LogPosition previous, long baseOffset, long salt) {
         }
         short version = bytes.getShort();
         if (version != VERSION) {
-            throw new UnsupportedOperationException("a segment of format version " + version + ", but this release supports only version " + VERSION + ". It was written by a newer release; run that release instead");
+            throw new UnsupportedOperationException(
+                    "a segment of format version " + version + ", but this release supports only version " + VERSION
+                            + ". It was written by a newer release; run that release instead");
         }
         bytes.getShort();
         LogPosition previous = new LogPosition(bytes.getLong(), bytes.getLong());

@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.log.segment;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.Storage;
 import io.millrace.partition.raft.log.storage.DiskReadException;
+import io.millrace.partition.raft.log.storage.Storage;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.LogPosition;
 import io.millrace.partition.raft.model.TermStart;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.millrace.partition.raft.log.segment;
 
-import io.millrace.partition.raft.log.storage.StorageFile;
-import io.millrace.partition.raft.log.storage.ChannelFile;
 import io.millrace.partition.raft.log.storage.BufferPool;
+import io.millrace.partition.raft.log.storage.ChannelFile;
+import io.millrace.partition.raft.log.storage.StorageFile;
 import io.millrace.partition.raft.model.Payload;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -62,7 +62,8 @@ public final class SegmentWriter {
     }
 
     /** Buffers a frame. {@link #writeBuffered} writes it to the file. */
-    public void put(byte type, long index, long term, long durable, long nextOffset, Payload payload) throws IOException {
+    public void put(byte type, long index, long term, long durable, long nextOffset, Payload payload)
+            throws IOException {
         ByteBuffer staging = buffer;
         if (staging == null) {
             staging = BufferPool.SHARED.acquire();

@@ -1,7 +1,5 @@
 package io.millrace.partition.raft.log.storage;
 
-
-
 import io.millrace.partition.raft.routing.ReplicaId;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -26,7 +26,9 @@ public final class FileStorage implements Storage {
         }
         Files.createDirectories(absolute);
         // A new directory is an entry in its parent, and can be lost in a crash unless the parent is synced.
-        for (Path created = absolute; !created.equals(existing) && created.getParent() != null; created = created.getParent()) {
+        for (Path created = absolute;
+                !created.equals(existing) && created.getParent() != null;
+                created = created.getParent()) {
             sync(created.getParent());
         }
         return new FileStorage(absolute);

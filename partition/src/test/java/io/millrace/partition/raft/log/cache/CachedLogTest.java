@@ -1,17 +1,16 @@
 package io.millrace.partition.raft.log.cache;
 
-import io.millrace.partition.replica.ReplicaGroup;
 import static org.assertj.core.api.Assertions.assertThat;
 
-
 import io.millrace.partition.raft.log.FileSlice;
-import io.millrace.partition.raft.log.segment.LogSettings;
-import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.log.SegmentedLog;
 import io.millrace.partition.raft.log.SimulatedStorage;
+import io.millrace.partition.raft.log.segment.LogSettings;
+import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import io.millrace.partition.raft.model.EntryType;
 import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.ReplicaGroup;
 import io.millrace.protocol.Bytes;
 import io.millrace.protocol.record.RecordBatchBuilder;
 import io.millrace.protocol.record.RecordBatches;
@@ -54,7 +53,14 @@ class CachedLogTest {
     private CachedLog cached(int bytesMax) {
         CacheBudget space = new CacheBudget(new CacheBudget.Limits(bytesMax, bytesMax));
         return new CachedLog(
-                log, OffsetReader.recordBatches(), space, UNFLUSHED_BYTES_MAX, reads::add, readAheadCache, slices, () -> nowMillis);
+                log,
+                OffsetReader.recordBatches(),
+                space,
+                UNFLUSHED_BYTES_MAX,
+                reads::add,
+                readAheadCache,
+                slices,
+                () -> nowMillis);
     }
 
     private static Entry noop(long index, long term) {

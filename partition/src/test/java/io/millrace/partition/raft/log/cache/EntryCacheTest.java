@@ -1,10 +1,10 @@
 package io.millrace.partition.raft.log.cache;
 
-import io.millrace.partition.raft.log.segment.OffsetReader;
-import io.millrace.partition.raft.log.LogFixtures;
 import static io.millrace.partition.raft.log.LogFixtures.entriesAfter;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.millrace.partition.raft.log.LogFixtures;
+import io.millrace.partition.raft.log.segment.OffsetReader;
 import io.millrace.partition.raft.model.Entry;
 import java.util.List;
 import org.junit.jupiter.api.Test;
