@@ -210,7 +210,7 @@ class ManagementTest extends SingleBrokerTestBase {
         assertThat(json(there).path("replicasAfter").path("" + self).asInt()).isPositive();
         assertThat(json(there).at("/brokers/0/after/replicas").asInt()).isPositive();
         HttpResponse<String> notMoving = postAction("reassign-partitions", "{\"partitions\": [" + partition + "}]}");
-        assertThat(json(notMoving).path("data").path("problem").asText()).contains("not being moved");
+        assertThat(json(notMoving).path("data").path("problem").asText()).contains("not being reassigned");
         assertThat(postAction("reassign-partitions", "{\"partitions\": [" + partition + ", \"brokers\": [99]}]}")
                         .statusCode())
                 .isEqualTo(404);

@@ -61,7 +61,7 @@ class ReassignmentApiTest extends SingleBrokerTestBase {
         assertThat(twice.code()).isEqualTo(Status.Code.FAILED_PRECONDITION);
         assertThat(twice.data().get("problem")).contains("two replicas on broker");
         assertThat(failure(() -> admin.reassignPartitions(to(topic, 0))).data().get("problem"))
-                .contains("not being moved");
+                .contains("not being reassigned");
         GrpcError drain = failure(() -> admin.drainBroker(
                 DrainBrokerRequest.newBuilder().setBrokerId(self()).build()));
         assertThat(drain.reason()).isEqualTo(ErrorReason.REASSIGNMENT_REFUSED);

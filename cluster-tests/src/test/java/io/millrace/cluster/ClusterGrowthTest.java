@@ -62,7 +62,7 @@ class ClusterGrowthTest {
             cluster.start(4, seed);
             cluster.awaitReady(4);
             cluster.kill(1);
-            assertThat(administer("broker decommission 1 --timeout 3m")).contains("broker 1 is gone");
+            assertThat(administer("broker decommission 1 --timeout 3m")).contains("broker 1 is decommissioned");
             awaitVoters("2 VOTER", "3 VOTER", "4 VOTER");
 
             // The only seed and initial voter is gone permanently, so the data directories must be enough.

@@ -50,7 +50,7 @@ class ConflictingReassignmentsTest {
             assertThat(inProgress.at("/moves/0/cause").asText()).isEqualTo("REQUESTED");
             for (String command : List.of("drain", "decommission")) {
                 assertThat(succeeds(cluster, "broker", command, "4", "--dry-run"))
-                        .contains("broker 4 is drained, which changes a move that somebody asked for", "CARRIES");
+                        .contains("broker 4 is draining", "CARRIES");
             }
             assertThat(succeeds(cluster, "topic", "reassign", "big:0", "--to", "2", "--no-wait", "--replace"))
                     .contains("replacing the reassignment to 4");

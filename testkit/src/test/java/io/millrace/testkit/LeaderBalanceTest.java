@@ -113,7 +113,7 @@ class LeaderBalanceTest {
             // The controller learns of the last transfer slightly later.
             String page =
                     await(() -> controllerPage(cluster), now -> now.contains("\"underReplicated\" : 0"), now -> now);
-            assertThat(page).contains("of the mean, broker 2 0 %");
+            assertThat(page).contains("of the mean load, broker 2 at 0%");
         }
     }
 

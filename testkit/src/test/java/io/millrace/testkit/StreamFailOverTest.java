@@ -117,7 +117,7 @@ class StreamFailOverTest {
                 assertThatThrownBy(() -> first.readTo(Long.MAX_VALUE))
                         .isInstanceOfSatisfying(StatusRuntimeException.class, e -> {
                             assertThat(e.getStatus().getCode()).isEqualTo(Status.Code.UNAVAILABLE);
-                            assertThat(e.getStatus().getDescription()).contains("it is being stopped");
+                            assertThat(e.getStatus().getDescription()).contains("it is shutting down");
                         });
                 try (Stream resumed = new Stream(addresses.get(2), first.position)) {
                     resumed.readTo(written);

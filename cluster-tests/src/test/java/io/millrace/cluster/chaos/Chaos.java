@@ -351,7 +351,7 @@ final class Chaos implements AutoCloseable {
         long count = 0;
         for (int broker = 1; broker <= BROKERS; broker++) {
             try (var lines = Files.lines(cluster.outputOf(broker))) {
-                count += lines.filter(line -> line.contains("starting again")).count();
+                count += lines.filter(line -> line.contains("; restarting in ")).count();
             }
         }
         return count;

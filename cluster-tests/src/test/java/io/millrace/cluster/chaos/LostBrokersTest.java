@@ -125,12 +125,12 @@ class LostBrokersTest {
                 .as(() -> contentOf(output.toFile()))
                 .isZero();
         assertThat(Files.readString(output))
-                .contains("broker 4 is draining", "broker 4 holds nothing: it is safe to stop");
+                .contains("broker 4 is draining", "broker 4 has no replicas left: it is safe to stop");
         int next = cluster.awaitController();
         assertThat(next).isNotEqualTo(first);
         assertThat(decisions(cluster, next))
                 .as("the decisions of the new controller")
-                .contains("broker " + DRAINED + " is drained")
+                .contains("broker " + DRAINED + " is draining")
                 .doesNotContain("lost");
         return next;
     }
@@ -142,7 +142,7 @@ class LostBrokersTest {
                 "the drained broker's files are deleted",
                 () -> cluster.replicaDirectories(DRAINED, Load.topic(), "__groups") == 0);
         assertThat(cluster.stop(DRAINED)).isZero();
-        assertThat(cluster.run("broker", "decommission", "" + DRAINED).out()).contains("broker 4 is gone");
+        assertThat(cluster.run("broker", "decommission", "" + DRAINED).out()).contains("broker 4 is decommissioned");
         assertThat(admin.listBrokers()).extracting(BrokerListing::id).containsExactly(1, 2, 3);
     }
 

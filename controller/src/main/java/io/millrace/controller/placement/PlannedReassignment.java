@@ -28,7 +28,7 @@ public record PlannedReassignment(
         return new MetadataCommand.PartitionTarget(topic, topicId, partition, to, cause);
     }
 
-    /** Returns a description such as {@code orders-0 from 1,2,3 to 1,2,4: broker 3 is drained}. */
+    /** Returns a description such as {@code orders-0 from 1,2,3 to 1,2,4: broker 3 is draining}. */
     @Override
     public String toString() {
         return topic + "-" + partition + " from " + ids(from) + " to " + ids(to) + ": " + reason;

@@ -270,7 +270,7 @@ class StorageFaultTest {
         produceSome();
         awaitCaughtUp(follower);
         corruptFirstRecord(follower);
-        onceInThisSystem(LoggingTestKit.error("the checksum of the frame does not hold"))
+        onceInThisSystem(LoggingTestKit.error("a frame with an invalid checksum"))
                 .expect(KIT.system(), () -> {
                     scrubWhile(() -> awaitRebuilt(follower, leader));
                     return null;

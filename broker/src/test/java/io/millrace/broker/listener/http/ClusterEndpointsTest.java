@@ -41,8 +41,8 @@ class ClusterEndpointsTest {
                 0,
                 1,
                 1,
-                "even enough",
-                "even enough",
+                "balanced",
+                "balanced",
                 List.of(new ControllerReply.Decision(now, 3, "drain broker 2", "1 move")));
         ClusterEndpoints.ControllerPage page = new ClusterEndpoints.ControllerPage(
                 3, OptionalInt.of(1), ClusterEndpoints.ActiveReassignments.of(List.of(REASSIGNMENT)), controller);
