@@ -52,7 +52,7 @@ import org.jspecify.annotations.Nullable;
  * try (MillraceClient client = MillraceClient.builder().bootstrap("localhost:9092").build();
  *         TypedProducer<String, String> producer = client.newProducer(Serdes.string(), Serdes.string())) {
  *     producer.send("orders", "o-17", "two apples")
- *             .thenAccept(position -> log.info("Written at offset {}", position.offset()));
+ *             .thenAccept(metadata -> log.info("Written at offset {}", metadata.offset()));
  * }
  * }</pre>
  */
@@ -327,7 +327,7 @@ public final class MillraceClient implements AutoCloseable {
          * Sets how long to retry while no broker has ever responded. A short value reports a wrong address sooner. The
          * default is the {@link #timeout}.
          *
-         * @param newFirstContactTimeout the time limit
+         * @param newFirstContactTimeout the time limit for a call until the first response of any broker
          * @return this builder
          */
         public Builder firstContactTimeout(Duration newFirstContactTimeout) {
@@ -338,7 +338,7 @@ public final class MillraceClient implements AutoCloseable {
         /**
          * Sets the backoff between attempts. The default is {@link RetryPolicy#DEFAULT}.
          *
-         * @param newRetryPolicy the policy
+         * @param newRetryPolicy the initial and maximum backoff, and the jitter
          * @return this builder
          */
         public Builder retryPolicy(RetryPolicy newRetryPolicy) {

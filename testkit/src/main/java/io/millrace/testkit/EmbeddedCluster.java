@@ -146,7 +146,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      * Returns the base URI of a broker's HTTP API. For example, use {@code http(1).resolve("/api/v1/topics")}.
      *
      * @param brokerId the id of the broker, starting at 1
-     * @return the base URI
+     * @return a URI of the form {@code http://host:port}
      * @throws IllegalArgumentException if there is no such broker
      */
     public URI http(int brokerId) {
@@ -176,7 +176,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      */
     public void startBroker(int brokerId) {
         if (running.containsKey(brokerId)) {
-            throw new IllegalArgumentException("broker " + brokerId + " runs");
+            throw new IllegalArgumentException("broker " + brokerId + " is already running");
         }
         running.put(brokerId, Broker.start(settingsOf(brokerId)));
         awaitReady();
@@ -254,7 +254,7 @@ public final class EmbeddedCluster implements AutoCloseable {
                         e);
             }
             if (ended.isDone()) {
-                throw new IllegalStateException("broker " + entry.getKey() + " ended: " + reasonOf(ended));
+                throw new IllegalStateException("broker " + entry.getKey() + " stopped during startup: " + reasonOf(ended));
             }
         }
     }

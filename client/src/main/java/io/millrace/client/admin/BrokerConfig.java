@@ -7,7 +7,7 @@ import java.util.NavigableMap;
 import java.util.OptionalInt;
 
 /**
- * The configuration of a broker.
+ * The configuration of a broker. It is safe to share between threads as long as {@code overrides} is not modified.
  *
  * @param brokerId the id of the broker
  * @param settings the effective settings, ordered by key

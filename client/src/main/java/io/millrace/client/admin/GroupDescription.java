@@ -6,7 +6,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * A consumer group with its members and offsets.
+ * A consumer group with its members and offsets. Immutable.
  *
  * @param groupId the id of the group
  * @param state EMPTY, REBALANCING or STABLE
@@ -24,7 +24,7 @@ public record GroupDescription(
         List<PartitionProgress> partitions) {
 
     /**
-     * A member of a consumer group.
+     * A member of a consumer group. Instances that the client returns are immutable.
      *
      * @param memberId the id of the member
      * @param instanceId the instance id of a static member; empty for a dynamic member
@@ -60,6 +60,16 @@ public record GroupDescription(
             OptionalLong endOffset,
             OptionalLong lag) {}
 
+    /**
+     * Creates a description from copies of the given lists.
+     *
+     * @param groupId the id of the group
+     * @param state EMPTY, REBALANCING or STABLE
+     * @param epoch the group epoch
+     * @param assignor the name of the assignor in use
+     * @param members the current members
+     * @param partitions the partitions that the group reads or has committed offsets for
+     */
     public GroupDescription {
         members = List.copyOf(members);
         partitions = List.copyOf(partitions);

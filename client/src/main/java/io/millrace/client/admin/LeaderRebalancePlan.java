@@ -9,6 +9,13 @@ import java.util.List;
  * @param brokers the load of each broker that hosts replicas
  */
 public record LeaderRebalancePlan(List<Transfer> transfers, List<LeaderLoad> brokers) {
+
+    /**
+     * Creates a plan from copies of the given lists.
+     *
+     * @param transfers the leadership transfers
+     * @param brokers the load of each broker that hosts replicas
+     */
     public LeaderRebalancePlan {
         transfers = List.copyOf(transfers);
         brokers = List.copyOf(brokers);

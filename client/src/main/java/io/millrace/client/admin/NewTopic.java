@@ -11,8 +11,8 @@ import java.util.Map;
  * @param replicationFactor the number of replicas per partition; {@link Admin#REPLICATION_FACTOR_DEFAULT} (0) takes it
  *     from the assignment or uses the cluster's default
  * @param assignment the broker ids for each partition, with the preferred leader first; if empty, the cluster chooses
- * @param configs the topic configuration by name, such as {@code flush.policy}; {@code CreateTopicRequest} in
- *     {@code admin.proto} lists the names
+ * @param configs the topic configuration by name, such as {@code flush.policy}; {@code
+ *     docs/reference/topic-settings.md} lists the names
  */
 public record NewTopic(
         String name,

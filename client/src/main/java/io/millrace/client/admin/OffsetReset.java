@@ -12,8 +12,9 @@ import java.util.OptionalLong;
  * @param after the new committed offset
  */
 public record OffsetReset(TopicPartition partition, OptionalLong before, long after) {
-    /** The position to which offsets are reset. */
+    /** The position to which offsets are reset. All implementations are immutable. */
     public sealed interface Target {
+        /** The start or the end of the partition. */
         enum End implements Target {
             /** The first readable offset. */
             EARLIEST,

@@ -8,8 +8,7 @@ import java.util.Map;
  * not mention stays unchanged. Immutable.
  *
  * @param name the name of the topic
- * @param configs the configuration entries to set, by name; {@code CreateTopicRequest} in {@code admin.proto} lists the
- *     names
+ * @param configs the configuration entries to set, by name; {@code docs/reference/topic-settings.md} lists the names
  * @param resetConfigs the names of the configuration entries to reset to their defaults
  * @param partitions the new total number of partitions; 0 keeps the current number
  * @param assignment the broker ids for each added partition, with the preferred leader first; if empty, the cluster

@@ -1,52 +1,152 @@
 package io.millrace.client.common;
 
 /**
- * The machine-readable cause of a {@link MillraceException}. Most codes come from the broker;
- * {@code millrace.v1.ErrorReason} documents them and their metadata. The codes from {@link #CONNECTION_FAILED} on are
- * raised by the client.
+ * The machine-readable cause of a {@link MillraceException}. Most codes come from the broker and correspond to {@code
+ * millrace.v1.ErrorReason} in the protocol. The codes from {@link #CONNECTION_FAILED} on are raised by the client.
+ * "Metadata" lists the usual keys of {@link MillraceException#metadata()}; a key can be absent.
  */
 public enum ErrorCode {
+    /** The topic does not exist. Metadata: {@code topic}. */
     UNKNOWN_TOPIC(Effect.REFUSED),
+    /** The topic has no such partition. Metadata: {@code topic}, {@code partition}, {@code partitions}. */
     UNKNOWN_PARTITION(Effect.REFUSED),
+    /**
+     * The offset is outside the partition's readable range. Metadata: {@code offset}, {@code earliest_offset},
+     * {@code latest_offset}.
+     */
     OFFSET_OUT_OF_RANGE(Effect.REFUSED),
+    /** A record or a whole request exceeds a size limit. Metadata: {@code size_bytes}, {@code limit_bytes}. */
     MESSAGE_TOO_LARGE(Effect.REFUSED),
+    /** The produce request has no records. */
     EMPTY_BATCH(Effect.REFUSED),
+    /** A record batch is malformed or fails its CRC check. Metadata: {@code problem}, {@code position}. */
     CORRUPT_BATCH(Effect.REFUSED),
+    /** A field of the request is invalid, and no more specific code applies. Metadata: {@code field}. */
     INVALID_REQUEST(Effect.REFUSED),
+    /** The topic name is invalid. Metadata: {@code topic}. */
     INVALID_TOPIC_NAME(Effect.REFUSED),
+    /** The partition count is out of range. Metadata: {@code partitions}, {@code limit}. */
     INVALID_PARTITIONS(Effect.REFUSED),
+    /**
+     * The replication factor is out of range or exceeds the number of brokers. Metadata: {@code replication_factor},
+     * {@code brokers}.
+     */
     INVALID_REPLICATION_FACTOR(Effect.REFUSED),
+    /** A topic with this name already exists. Metadata: {@code topic}. */
     TOPIC_ALREADY_EXISTS(Effect.REFUSED),
+    /**
+     * The partition has no state for this idempotent producer, for example because the state has expired. Metadata:
+     * {@code topic}, {@code partition}, {@code producer_id}.
+     */
     UNKNOWN_PRODUCER(Effect.REFUSED),
+    /**
+     * The producer has already used a higher epoch in this partition. Metadata: {@code topic}, {@code partition},
+     * {@code producer_id}, {@code epoch}, {@code current_epoch}.
+     */
     PRODUCER_FENCED(Effect.REFUSED),
+    /**
+     * The batch does not have the sequence number that the partition expects. Metadata: {@code topic},
+     * {@code partition}, {@code producer_id}, {@code sequence}, {@code expected_sequence}.
+     */
     OUT_OF_ORDER_SEQUENCE(Effect.REFUSED),
+    /**
+     * The batch was already written, but too many batches have followed it for its offset to be known. Metadata:
+     * {@code topic}, {@code partition}, {@code producer_id}, {@code sequence}.
+     */
     DUPLICATE_TOO_OLD(Effect.FAULT),
+    /**
+     * The topic's {@code compression.types} setting does not allow the batch's codec. Metadata: {@code compression},
+     * {@code allowed}.
+     */
     COMPRESSION_NOT_ALLOWED(Effect.REFUSED),
+    /** No broker with this id is registered. Metadata: {@code broker}. */
     UNKNOWN_BROKER(Effect.REFUSED),
+    /**
+     * The leadership transfer failed, and the current leader remains. Metadata: {@code topic}, {@code partition},
+     * {@code broker}, {@code problem}.
+     */
     LEADER_NOT_TRANSFERRED(Effect.REFUSED),
+    /** The reassignment is not possible in the cluster's current state. Metadata: {@code problem}. */
     REASSIGNMENT_REFUSED(Effect.REFUSED),
+    /**
+     * The metadata voters cannot be changed now, for example because the quorum would be lost. Metadata:
+     * {@code problem}.
+     */
     VOTER_CHANGE_REFUSED(Effect.REFUSED),
     /** The address belongs to a broker of another cluster. The client tries the other brokers of its own cluster. */
     INCONSISTENT_CLUSTER_ID(Effect.NOT_APPLIED),
+    /**
+     * The partition has no leader, because an election is in progress or a majority of its replicas is down. Metadata:
+     * {@code topic}, {@code partition}.
+     */
     NO_LEADER(Effect.NOT_APPLIED),
+    /**
+     * The leader failed or the deadline expired after the request was proposed. The request may still be committed.
+     * Metadata: {@code topic}, {@code partition}.
+     */
     OUTCOME_UNKNOWN(Effect.UNKNOWN),
+    /** A queue or memory limit on the broker has been reached. Metadata: {@code limit_bytes}. */
     OVERLOADED(Effect.NOT_APPLIED),
+    /** The controller or a majority of the metadata quorum could not be reached in time. */
     CONTROLLER_UNAVAILABLE(Effect.NOT_APPLIED),
+    /** The broker has not loaded the cluster metadata yet, or is shutting down. */
     BROKER_NOT_READY(Effect.NOT_APPLIED),
+    /**
+     * Free disk space on the partition's leader is below {@code millrace.disk-reserve}. Metadata: {@code topic},
+     * {@code partition}.
+     */
     DISK_FULL(Effect.NOT_APPLIED),
+    /**
+     * The partition has fewer in-sync replicas than the topic's {@code min.insync.replicas} setting requires. Metadata:
+     * {@code topic}, {@code partition}, {@code in_sync}, {@code required}.
+     */
     NOT_ENOUGH_REPLICAS(Effect.NOT_APPLIED),
+    /**
+     * The leader's replica has failed, for example on a disk error, and no other replica took over in time. Metadata:
+     * {@code topic}, {@code partition}, {@code problem}.
+     */
     REPLICA_FAILED(Effect.FAULT),
+    /** The deadline expired on the broker before the request was proposed. Nothing was written. */
     REQUEST_TIMED_OUT(Effect.NOT_APPLIED),
+    /**
+     * An unexpected error occurred in the broker or the client, or a record handler threw an exception. For a broker
+     * error, search the broker's log for the id in the metadata key {@code incident}.
+     */
     INTERNAL_ERROR(Effect.FAULT),
+    /** The consumer group does not exist. Metadata: {@code group}. */
     UNKNOWN_GROUP(Effect.REFUSED),
+    /**
+     * The member is not in the group, for example because its session expired. It has lost its partitions. Metadata:
+     * {@code group}, {@code member_id}.
+     */
     UNKNOWN_MEMBER(Effect.REFUSED),
+    /**
+     * The member's epoch is stale, so the member must join again. Metadata: {@code group}, {@code member_id},
+     * {@code member_epoch}, {@code current_epoch}.
+     */
     FENCED_MEMBER_EPOCH(Effect.REFUSED),
+    /**
+     * Another member of the group uses this instance id, until it leaves or its session expires. Metadata:
+     * {@code group}, {@code instance_id}, {@code member_id}.
+     */
     INSTANCE_ID_IN_USE(Effect.REFUSED),
+    /** The operation requires a group without members. Metadata: {@code group}, {@code members}. */
     GROUP_NOT_EMPTY(Effect.REFUSED),
+    /**
+     * The member does not own the partition. Metadata: {@code group}, {@code member_id}, {@code topic},
+     * {@code partition}.
+     */
     PARTITION_NOT_OWNED(Effect.REFUSED),
+    /**
+     * The offset to commit is beyond the end of the partition. Metadata: {@code topic}, {@code partition},
+     * {@code offset}, {@code latest_offset}.
+     */
     OFFSET_BEYOND_LOG_END(Effect.REFUSED),
+    /** The group's coordinator is unreachable or failing over. Metadata: {@code problem}. */
     COORDINATOR_UNAVAILABLE(Effect.NOT_APPLIED),
+    /** The group has reached its member limit. Metadata: {@code group}, {@code limit}. */
     GROUP_FULL(Effect.REFUSED),
+    /** The coordinator has reached its group limit. Delete unused groups. Metadata: {@code group}, {@code limit}. */
     TOO_MANY_GROUPS(Effect.REFUSED),
 
     /** The client could not connect, so the request was not sent. Metadata: {@code address}. */
@@ -60,7 +160,7 @@ public enum ErrorCode {
      * {@code address}.
      */
     PROTOCOL_MISMATCH(Effect.FAULT),
-    /** The producer's buffer stayed full for {@link ProducerSettings#blockMax}. Metadata: {@code limit_bytes}. */
+    /** The producer's buffer stayed full for {@code ProducerSettings.blockMax}. Metadata: {@code limit_bytes}. */
     BUFFER_FULL(Effect.REFUSED),
     /**
      * The record was not written because another record of its atomic batch is invalid. Metadata: {@code record_index}.

@@ -36,7 +36,7 @@ public record HostPort(String host, int port) {
      * Parses {@code host}, {@code host:port} or {@code [IPv6]:port}. The port defaults to {@value #DEFAULT_PORT}.
      *
      * @param text the address to parse
-     * @return the address
+     * @return the host, without brackets, and the port
      * @throws IllegalArgumentException if the text is not a valid address; the message is suitable for end users
      */
     public static HostPort parse(String text) {

@@ -7,19 +7,23 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * An error from a client operation, raised after all retries that the timeout allowed. It carries an {@link ErrorCode}
- * and machine-readable details, and indicates whether the request may have been applied anyway.
+ * and machine-readable details, and indicates whether the request may have been applied anyway. Thread-safe.
  */
 public final class MillraceException extends RuntimeException {
+    /** The cause of the last failed attempt. */
     private final ErrorCode errorCode;
+    /** The details of the error, by name. */
     private final Map<String, String> metadata;
+    /** Whether any attempt may have been applied. */
     private final boolean outcomeUnknown;
+    /** The backoff that the broker requested, or null. */
     private final @Nullable Duration retryDelay;
 
     /**
-     * Creates an exception without a cause. The reason determines whether the outcome is unknown.
+     * Creates an exception without a cause. The error code determines whether the outcome is unknown.
      *
-     * @param errorCode the error code
-     * @param message a description for people
+     * @param errorCode the machine-readable cause
+     * @param message a human-readable description
      * @param metadata details of the error, by name; copied
      */
     public MillraceException(ErrorCode errorCode, String message, Map<String, String> metadata) {
@@ -29,8 +33,8 @@ public final class MillraceException extends RuntimeException {
     /**
      * Creates an exception.
      *
-     * @param errorCode the error code
-     * @param message a description for people
+     * @param errorCode the machine-readable cause
+     * @param message a human-readable description
      * @param metadata details of the error, by name; copied
      * @param outcomeUnknown whether the request may have been applied
      * @param retryDelay the backoff that the broker requested, or null
@@ -53,15 +57,15 @@ public final class MillraceException extends RuntimeException {
     /**
      * Returns the cause of the last failed attempt.
      *
-     * @return the error code
+     * @return the code to branch on; unlike the message, it is stable across releases
      */
     public ErrorCode errorCode() {
         return errorCode;
     }
 
     /**
-     * Returns the details of the error, such as the leader, the valid offset range or the exceeded limit. The protocol
-     * defines the keys for each error code.
+     * Returns the details of the error, such as the leader, the valid offset range or the exceeded limit. {@link
+     * ErrorCode} lists the keys for each code.
      *
      * @return an unmodifiable map, possibly empty
      */

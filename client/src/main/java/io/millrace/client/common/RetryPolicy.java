@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.random.RandomGenerator;
 
 /**
- * The back-off between retries. It is exponential with jitter, so that clients that failed together do not retry
+ * The backoff between retries. It is exponential with jitter, so that clients that failed together do not retry
  * together. The timeout of each call, not this policy, limits the total time. Immutable.
  *
  * @param backoffInitial the delay before the first retry; must be positive. Default: 20 ms
@@ -45,7 +45,7 @@ public record RetryPolicy(Duration backoffInitial, Duration backoffMax, double j
      *
      * @param failures the number of consecutive failures, at least 1
      * @param random the source of the jitter
-     * @return the delay
+     * @return a random delay of at most {@link #backoffMax}
      */
     public Duration backoff(int failures, RandomGenerator random) {
         long nanosMax = backoffMax.toNanos();

@@ -94,8 +94,8 @@ public interface Consumer extends AutoCloseable {
     /**
      * Subscribes to topics as a member of the consumer group, which assigns each partition to one member. The consumer
      * joins in the background. Partitions are assigned and revoked during {@link #poll} or {@link #forEach}. They start
-     * at the group's committed offset or, without one, according to {@link ConsumerSettings#autoOffsetReset}. A topic that does
-     * not exist yet is read once it is created.
+     * at the group's committed offset or, without one, according to {@link ConsumerSettings#autoOffsetReset}. A topic
+     * that does not exist yet is read once it is created.
      *
      * <p>Another call replaces the subscription, without interrupting the topics that stay. If the coordinator rejects
      * the change because a name or pattern is invalid, {@link #poll} or {@link #forEach} throws once, and the previous
@@ -259,9 +259,9 @@ public interface Consumer extends AutoCloseable {
      * @param timeout the maximum time to wait for the first record
      * @return an unmodifiable list of at most {@link ConsumerSettings#pollRecordsMax} records; empty after the timeout
      *     or a {@link #wakeup}
-     * @throws MillraceException for a permanent error, such as OFFSET_OUT_OF_RANGE with {@link OffsetResetStrategy#NONE},
-     *     CORRUPT_BATCH, or UNKNOWN_TOPIC and UNKNOWN_PARTITION for a manually assigned partition; also CLOSED and
-     *     INTERRUPTED
+     * @throws MillraceException for a permanent error, such as OFFSET_OUT_OF_RANGE with {@link
+     *     OffsetResetStrategy#NONE}, CORRUPT_BATCH, or UNKNOWN_TOPIC and UNKNOWN_PARTITION for a manually assigned
+     *     partition; also CLOSED and INTERRUPTED
      * @throws IllegalStateException if another thread is in {@link #poll} or {@link #forEach}
      */
     List<ConsumerRecord> poll(Duration timeout);
@@ -364,7 +364,7 @@ public interface Consumer extends AutoCloseable {
      *
      * <p>With automatic commits, the records of the last poll count as processed. If the application left a loop over
      * them early, by an exception or {@code break}, only the records before that point count. If the point is unknown,
-     * none count (decision 034). An application that first collects records and processes them later should commit
+     * none count. An application that first collects records and processes them later should commit
      * manually.
      *
      * @throws IllegalStateException if called from a record handler, which should call {@link #wakeup} instead

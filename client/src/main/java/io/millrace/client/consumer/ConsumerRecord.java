@@ -45,4 +45,13 @@ public record ConsumerRecord(
     public String topic() {
         return topicPartition.topic();
     }
+
+    /**
+     * Returns the number of the record's partition.
+     *
+     * @return the partition number, starting at 0
+     */
+    public int partition() {
+        return topicPartition.partition();
+    }
 }

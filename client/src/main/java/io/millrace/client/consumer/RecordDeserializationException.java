@@ -4,7 +4,7 @@ import io.millrace.client.serialization.SerializationException;
 
 /**
  * The key or value of a record could not be deserialized. The record has been neither skipped nor committed; see
- * {@link TypedConsumer#poll}.
+ * {@link TypedConsumer#poll}. Thread-safe.
  */
 public final class RecordDeserializationException extends SerializationException {
     private final transient ConsumerRecord record;
@@ -19,7 +19,7 @@ public final class RecordDeserializationException extends SerializationException
     public RecordDeserializationException(ConsumerRecord record, String part, Throwable cause) {
         super(
                 "Cannot deserialize the " + part + " of the record in topic '" + record.topic() + "', partition "
-                        + record.topicPartition().partition() + ", offset " + record.offset()
+                        + record.partition() + ", offset " + record.offset()
                         + ". To skip the record, seek to offset " + (record.offset() + 1) + ". Cause: " + cause,
                 cause);
         this.record = record;

@@ -9,7 +9,7 @@ public interface RecordHandler {
     /**
      * Handles one record.
      *
-     * @param record the record
+     * @param record the next record in the order that {@link WorkerSettings#order} specifies
      * @throws Exception if handling fails; the record then does not count as handled, and {@link Consumer#forEach} ends
      *     with the error
      */

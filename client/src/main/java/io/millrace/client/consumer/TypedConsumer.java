@@ -61,6 +61,8 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
      * Subscribes to one topic; see {@link Consumer#subscribe(String)}.
      *
      * @param topic the topic's name
+     * @throws IllegalStateException if the settings have no group, or partitions were assigned manually
+     * @throws MillraceException CLOSED
      */
     public void subscribe(String topic) {
         consumer.subscribe(topic);
@@ -70,6 +72,8 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
      * Subscribes to topics; see {@link Consumer#subscribe(Collection)}.
      *
      * @param topics the topics' names
+     * @throws IllegalStateException if the settings have no group, or partitions were assigned manually
+     * @throws MillraceException CLOSED
      */
     public void subscribe(Collection<String> topics) {
         consumer.subscribe(topics);
@@ -79,6 +83,9 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
      * Subscribes to all topics that match a pattern; see {@link Consumer#subscribe(Pattern)}.
      *
      * @param pattern must match a topic's whole name, in RE2 syntax
+     * @throws IllegalArgumentException if the pattern has the flag {@link Pattern#COMMENTS}
+     * @throws IllegalStateException if the settings have no group, or partitions were assigned manually
+     * @throws MillraceException CLOSED
      */
     public void subscribe(Pattern pattern) {
         consumer.subscribe(pattern);
@@ -169,6 +176,8 @@ public final class TypedConsumer<K, V> implements AutoCloseable {
      *
      * @param partition an assigned partition
      * @param offset the offset of the next record to read
+     * @throws IllegalArgumentException if the offset is negative
+     * @throws IllegalStateException if the partition is not assigned
      */
     public void seek(TopicPartition partition, long offset) {
         consumer.seek(partition, offset);

@@ -23,12 +23,21 @@ public record TypedRecord<K, V>(@Nullable K key, @Nullable V value, ConsumerReco
     }
 
     /**
-     * Returns the record's partition.
+     * Returns the record's topic and partition.
      *
-     * @return the topic and partition number
+     * @return the value to pass to methods such as {@link TypedConsumer#seek}
      */
-    public TopicPartition partition() {
+    public TopicPartition topicPartition() {
         return raw.topicPartition();
+    }
+
+    /**
+     * Returns the number of the record's partition.
+     *
+     * @return the partition number, starting at 0
+     */
+    public int partition() {
+        return raw.partition();
     }
 
     /**

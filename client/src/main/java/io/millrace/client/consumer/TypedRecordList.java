@@ -7,7 +7,7 @@ import java.util.stream.Stream;
 
 /**
  * The result of a typed poll. It repeats each access on the byte-level list, which tracks how far the application has
- * iterated. A consumer that is closed in the middle of a loop then does not commit the rest (decision 034).
+ * iterated. A consumer that is closed in the middle of a loop then does not commit the rest.
  */
 final class TypedRecordList<K, V> extends AbstractList<TypedRecord<K, V>> {
     private final List<ConsumerRecord> polled;

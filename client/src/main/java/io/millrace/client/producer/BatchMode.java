@@ -2,7 +2,7 @@ package io.millrace.client.producer;
 
 import io.millrace.client.common.ErrorCode;
 
-/** The choice of what happens to the valid records of a batch that also has an invalid one. */
+/** What happens to the valid records of a batch that also has an invalid one. */
 public enum BatchMode {
     /**
      * All records are written, in order and with no other record between them, or none is.
@@ -11,7 +11,7 @@ public enum BatchMode {
      * record with neither key nor partition goes where the others go, unless the producer has a
      * {@link Partitioner}.
      *
-     * <p>The records travel in one request, regardless of {@link ProducerSettings#batchBytesMax}. If together they
+     * <p>The records are sent in one request, regardless of {@link ProducerSettings#batchBytesMax}. If together they
      * exceed {@link ProducerSettings#bufferBytesMax} or the broker's {@code max-request-size}, all fail with
      * {@link ErrorCode#MESSAGE_TOO_LARGE}.
      *

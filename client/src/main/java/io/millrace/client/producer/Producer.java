@@ -31,9 +31,9 @@ public interface Producer extends AutoCloseable {
      * while the topic's metadata is first fetched, or while the topic does not exist yet.
      *
      * @param record the record to write
-     * @return a future of the record's position. It fails with a {@link MillraceException}: BUFFER_FULL, CLOSED,
-     *     INVALID_TOPIC_NAME, UNKNOWN_TOPIC or INTERRUPTED if the producer did not accept the record, and otherwise the
-     *     error of the last attempt
+     * @return a future of the record's partition and offset. It fails with a {@link MillraceException}: BUFFER_FULL,
+     *     CLOSED, INVALID_TOPIC_NAME, UNKNOWN_TOPIC or INTERRUPTED if the producer did not accept the record, and
+     *     otherwise the error of the last attempt
      */
     CompletableFuture<RecordMetadata> send(ProducerRecord record);
 
@@ -50,7 +50,7 @@ public interface Producer extends AutoCloseable {
      * Sends a record and waits for the result. This is slow for many records, because each waits for the previous one.
      *
      * @param record the record to write
-     * @return the record's position
+     * @return the record's partition and offset
      * @throws MillraceException with the errors of {@link #send(ProducerRecord)}, or INTERRUPTED
      * @throws IllegalStateException if called from a callback of this producer
      */

@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param interceptors the interceptors, in call order
  */
 public record ProducerHooks(@Nullable Partitioner partitioner, List<ProducerInterceptor> interceptors) {
+    /** The default partitioner and no interceptors. */
     public static final ProducerHooks NONE = new ProducerHooks(null, List.of());
 
     /**

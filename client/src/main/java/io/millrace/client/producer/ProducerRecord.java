@@ -56,7 +56,7 @@ public record ProducerRecord(
      *
      * @param topic the name of the topic
      * @param value the value, or null
-     * @return the record
+     * @return a record without headers, whose partition and timestamp the producer chooses
      */
     public static ProducerRecord of(String topic, @Nullable Bytes value) {
         return new ProducerRecord(topic, null, null, value, null, List.of());
@@ -68,7 +68,7 @@ public record ProducerRecord(
      * @param topic the name of the topic
      * @param key the key, or null
      * @param value the value, or null
-     * @return the record
+     * @return a record without headers, whose timestamp is the time of the send
      */
     public static ProducerRecord of(String topic, @Nullable Bytes key, @Nullable Bytes value) {
         return new ProducerRecord(topic, null, key, value, null, List.of());

@@ -2,7 +2,7 @@ package io.millrace.client.producer;
 
 import io.millrace.client.common.MillraceException;
 
-/** The result for one record of {@link Producer#sendBatch}. */
+/** The result for one record of {@link Producer#sendBatch}. Both implementations are immutable. */
 public sealed interface SendResult {
     /**
      * A record that a majority of replicas acknowledged. {@link RecordMetadata#flushPolicy} indicates its durability.

@@ -41,7 +41,7 @@ public final class TypedProducer<K, V> implements AutoCloseable {
      * @param topic the topic's name
      * @param key the key, which determines the partition, or null
      * @param value the value, or null
-     * @return a future of the record's position
+     * @return a future of the record's partition and offset
      * @throws SerializationException if the key or value cannot be serialized; nothing is sent
      */
     public CompletableFuture<RecordMetadata> send(String topic, @Nullable K key, @Nullable V value) {

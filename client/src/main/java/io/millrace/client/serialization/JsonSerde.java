@@ -31,7 +31,7 @@ public final class JsonSerde<T> implements Serde<T> {
      *
      * @param <T> the type to convert
      * @param type the class of the keys or values
-     * @return the serde
+     * @return a serde that reads and writes UTF-8 JSON
      */
     public static <T> JsonSerde<T> of(Class<T> type) {
         ObjectMapper mapper = new ObjectMapper()
@@ -46,7 +46,7 @@ public final class JsonSerde<T> implements Serde<T> {
      * @param <T> the type to convert
      * @param mapper a fully configured mapper
      * @param type the class of the keys or values
-     * @return the serde
+     * @return a serde that reads and writes UTF-8 JSON
      */
     public static <T> JsonSerde<T> of(ObjectMapper mapper, Class<T> type) {
         return new JsonSerde<>(mapper, mapper.constructType(type));
@@ -58,7 +58,7 @@ public final class JsonSerde<T> implements Serde<T> {
      * @param <T> the type to convert
      * @param mapper a fully configured mapper
      * @param type the type of the keys or values
-     * @return the serde
+     * @return a serde that reads and writes UTF-8 JSON
      */
     public static <T> JsonSerde<T> of(ObjectMapper mapper, TypeReference<T> type) {
         return new JsonSerde<>(mapper, mapper.constructType(type));
