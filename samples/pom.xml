@@ -18,7 +18,7 @@
       <groupId>io.millrace</groupId>
       <artifactId>millrace-client</artifactId>
     </dependency>
-    <!-- For JsonSerde. The client does not bring it along. -->
+    <!-- For JsonSerde. Jackson is an optional dependency of the client. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>

@@ -11,7 +11,7 @@
   </parent>
   <artifactId>millrace-testkit</artifactId>
   <name>Millrace testkit</name>
-  <description>A real cluster in the JVM of a user's tests.</description>
+  <description>An in-process Millrace cluster for application tests.</description>
 
   <dependencies>
     <dependency>
@@ -19,7 +19,7 @@
       <artifactId>millrace-broker</artifactId>
       <version>${project.version}</version>
       <exclusions>
-        <!-- How an application logs in its tests is its own business. -->
+        <!-- The application chooses its own logging backend. -->
         <exclusion>
           <groupId>ch.qos.logback</groupId>
           <artifactId>logback-classic</artifactId>
@@ -31,8 +31,9 @@
       <artifactId>millrace-client</artifactId>
     </dependency>
     <!--
-      What our parent pom decides does not reach a user's project. There Maven would take whatever version comes first in the tree: an older
-      akka-cluster, with which Akka refuses to start, and parts of Jackson and gRPC that do not fit the rest. What is named here comes first.
+      A user's project does not inherit the parent POM's dependency management. Maven would choose the nearest
+      versions there: an older akka-cluster, with which Akka refuses to start, and mismatched parts of Jackson and gRPC.
+      Declaring them here makes the correct versions the nearest ones.
     -->
     <dependency>
       <groupId>com.typesafe.akka</groupId>

@@ -61,7 +61,7 @@ public final class MillraceClient implements AutoCloseable {
     private final ConnectionPool connections;
     private final Timers timers;
     private final RandomGenerator random;
-    private final RetryingCaller calls;
+    private final RetryingCaller caller;
     private final Runnable onClose;
     /** The open producers and consumers, which {@link #close} closes. */
     private final Set<DefaultProducer> producers = ConcurrentHashMap.newKeySet();
@@ -80,7 +80,7 @@ public final class MillraceClient implements AutoCloseable {
         this.timers = timers;
         this.random = random;
         this.connections = new ConnectionPool(channels, executor, timers, random.nextInt());
-        this.calls = new RetryingCaller(settings, connections, timers, random);
+        this.caller = new RetryingCaller(settings, connections, timers, random);
         this.onClose = onClose;
     }
 
@@ -111,7 +111,7 @@ public final class MillraceClient implements AutoCloseable {
      */
     public Producer newProducer(ProducerSettings producerSettings) {
         DefaultProducer producer =
-                new DefaultProducer(producerSettings, settings, calls, timers, random, producers::remove);
+                new DefaultProducer(producerSettings, settings, caller, timers, random, producers::remove);
         producers.add(producer);
         return producer;
     }
@@ -162,7 +162,7 @@ public final class MillraceClient implements AutoCloseable {
      */
     public Consumer newConsumer(ConsumerSettings consumerSettings) {
         DefaultConsumer consumer =
-                new DefaultConsumer(consumerSettings, settings, calls, timers, random, consumers::remove);
+                new DefaultConsumer(consumerSettings, settings, caller, timers, random, consumers::remove);
         consumers.add(consumer);
         return consumer;
     }
@@ -201,7 +201,7 @@ public final class MillraceClient implements AutoCloseable {
      * @throws IllegalArgumentException if the name is invalid or the partition is negative
      */
     public PartitionReader reader(String topic, int partition) {
-        return new DefaultPartitionReader(new TopicPartition(topic, partition), settings, calls);
+        return new DefaultPartitionReader(new TopicPartition(topic, partition), settings, caller);
     }
 
     /**
@@ -212,7 +212,7 @@ public final class MillraceClient implements AutoCloseable {
      * @throws MillraceException UNKNOWN_TOPIC, or a connection error after the client's timeout
      */
     public int partitions(String topic) {
-        return Futures.await(calls.metadata().fresh(topic)).leaders().size();
+        return Futures.await(caller.metadata().fresh(topic)).leaders().size();
     }
 
     /**
@@ -221,7 +221,7 @@ public final class MillraceClient implements AutoCloseable {
      * @return an admin client, which need not be closed
      */
     public Admin admin() {
-        return new DefaultAdmin(settings, calls);
+        return new DefaultAdmin(settings, caller);
     }
 
     /**
@@ -237,7 +237,7 @@ public final class MillraceClient implements AutoCloseable {
         List<Runnable> steps = new ArrayList<>();
         consumers.forEach(consumer -> steps.add(consumer::close));
         producers.forEach(producer -> steps.add(producer::close));
-        steps.add(calls::close);
+        steps.add(caller::close);
         steps.add(connections::close);
         steps.add(onClose);
         RuntimeException failure = null;

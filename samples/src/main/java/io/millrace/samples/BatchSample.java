@@ -14,7 +14,7 @@ import java.util.List;
 public final class BatchSample {
     private static final String TOPIC = "sample-batch";
     private static final int RECORDS = 1_000;
-    private static final int TOO_LARGE = 500;
+    private static final int OVERSIZED_INDEX = 500;
     /** The broker's default max-message-size. The record's overhead takes it over the limit. */
     private static final int LARGE_VALUE_BYTES = 1 << 20;
 
@@ -26,26 +26,26 @@ public final class BatchSample {
 
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 1);
-        long before = Sample.endOffset(client, TOPIC, 0);
+        long startOffset = Sample.endOffset(client, TOPIC, 0);
         List<ProducerRecord> records = new ArrayList<>();
         for (int i = 0; i < RECORDS; i++) {
-            String value = i == TOO_LARGE ? "x".repeat(LARGE_VALUE_BYTES) : "value-" + i;
+            String value = i == OVERSIZED_INDEX ? "x".repeat(LARGE_VALUE_BYTES) : "value-" + i;
             records.add(ProducerRecord.of(TOPIC, Bytes.utf8(value)));
         }
 
         try (Producer producer = client.newProducer()) {
-            Sample.require(send(producer, records, BatchMode.PARTIAL) == RECORDS - 1, "PARTIAL writes valid records");
-            Sample.require(send(producer, records, BatchMode.ATOMIC) == 0, "ATOMIC writes all records or none");
-            records.remove(TOO_LARGE);
-            Sample.require(send(producer, records, BatchMode.ATOMIC) == RECORDS - 1, "a valid batch is written");
+            Sample.require(sendAndReport(producer, records, BatchMode.PARTIAL) == RECORDS - 1, "PARTIAL writes valid records");
+            Sample.require(sendAndReport(producer, records, BatchMode.ATOMIC) == 0, "ATOMIC writes all records or none");
+            records.remove(OVERSIZED_INDEX);
+            Sample.require(sendAndReport(producer, records, BatchMode.ATOMIC) == RECORDS - 1, "a valid batch is written");
         }
         Sample.require(
-                Sample.endOffset(client, TOPIC, 0) == before + 2 * (RECORDS - 1),
+                Sample.endOffset(client, TOPIC, 0) == startOffset + 2 * (RECORDS - 1),
                 "the partition has exactly the acknowledged records");
     }
 
     /** Prints the results and returns the number of records that were written. */
-    private static int send(Producer producer, List<ProducerRecord> records, BatchMode mode) {
+    private static int sendAndReport(Producer producer, List<ProducerRecord> records, BatchMode mode) {
         List<SendResult> results = producer.sendBatch(records, mode).join();
         int written = 0;
         for (int i = 0; i < results.size(); i++) {
@@ -54,7 +54,7 @@ public final class BatchSample {
             } else if (failed.exception().errorCode() != ErrorCode.BATCH_ABORTED) {
                 System.out.println(mode + ": record " + i + " failed with "
                         + failed.exception().errorCode());
-                Sample.require(i == TOO_LARGE, "only the large record is invalid");
+                Sample.require(i == OVERSIZED_INDEX, "only the large record is invalid");
             }
         }
         System.out.println(mode + ": " + written + " of " + records.size() + " records written");

@@ -17,8 +17,8 @@ import java.util.regex.Pattern;
  * pattern that also matches a topic created later.
  */
 public final class DynamicSubscribeSample {
-    private static final String EU = "sample-dynamic-eu";
-    private static final String US = "sample-dynamic-us";
+    private static final String EU_TOPIC = "sample-dynamic-eu";
+    private static final String US_TOPIC = "sample-dynamic-us";
 
     private DynamicSubscribeSample() {}
 
@@ -27,21 +27,21 @@ public final class DynamicSubscribeSample {
     }
 
     private static void run(MillraceClient client) {
-        String later = "sample-dynamic-later-" + System.currentTimeMillis();
-        Sample.createTopic(client, EU, 1);
-        Sample.createTopic(client, US, 1);
+        String futureTopic = "sample-dynamic-later-" + System.currentTimeMillis();
+        Sample.createTopic(client, EU_TOPIC, 1);
+        Sample.createTopic(client, US_TOPIC, 1);
         try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup("sample-dynamic"))) {
-            consumer.subscribe(Set.of(EU));
-            awaitRecord(client, consumer, EU);
-            consumer.subscribe(Set.of(EU, US)); // needs no restart, and the EU topic does not pause
-            awaitRecord(client, consumer, US);
+            consumer.subscribe(Set.of(EU_TOPIC));
+            awaitRecord(client, consumer, EU_TOPIC);
+            consumer.subscribe(Set.of(EU_TOPIC, US_TOPIC)); // needs no restart, and the EU topic does not pause
+            awaitRecord(client, consumer, US_TOPIC);
             consumer.subscribe(Pattern.compile("sample-dynamic-.*"));
-            Sample.createTopic(client, later, 1);
-            awaitRecord(client, consumer, later);
-            awaitRecord(client, consumer, EU);
+            Sample.createTopic(client, futureTopic, 1);
+            awaitRecord(client, consumer, futureTopic);
+            awaitRecord(client, consumer, EU_TOPIC);
             consumer.commitSync();
         }
-        client.admin().deleteTopic(later);
+        client.admin().deleteTopic(futureTopic);
     }
 
     private static void awaitRecord(MillraceClient client, Consumer consumer, String topic) {

@@ -24,7 +24,7 @@ public final class FollowerReadSample {
 
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 1);
-        long before = Sample.endOffset(client, TOPIC, 0);
+        long startOffset = Sample.endOffset(client, TOPIC, 0);
         Sample.write(
                 client,
                 IntStream.range(0, RECORDS)
@@ -32,7 +32,7 @@ public final class FollowerReadSample {
                         .toList());
         try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withFollowerRead(true))) {
             consumer.assign(consumer.partitionsOf(TOPIC));
-            consumer.assignment().forEach(partition -> consumer.seek(partition, before));
+            consumer.assignment().forEach(partition -> consumer.seek(partition, startOffset));
             int read = 0;
             while (read < RECORDS) {
                 read += consumer.poll(Duration.ofSeconds(1)).size();

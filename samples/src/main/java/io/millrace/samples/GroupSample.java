@@ -32,12 +32,12 @@ public final class GroupSample {
             first.subscribe(Set.of(TOPIC), loggingListener("first"));
             try (Consumer second = client.newConsumer(settings)) {
                 second.subscribe(Set.of(TOPIC), loggingListener("second"));
-                int earlier = 0; // records left by an interrupted run; always handle what poll returns
+                int leftoverRecords = 0; // records left by an interrupted run; always handle what poll returns
                 while (first.assignment().size() != 2 || second.assignment().size() != 2) {
-                    earlier += first.poll(Duration.ofMillis(10)).size();
-                    earlier += second.poll(Duration.ofMillis(10)).size();
+                    leftoverRecords += first.poll(Duration.ofMillis(10)).size();
+                    leftoverRecords += second.poll(Duration.ofMillis(10)).size();
                 }
-                System.out.println("handled " + earlier + " records from an earlier run");
+                System.out.println("handled " + leftoverRecords + " records from an earlier run");
                 Sample.write(
                         client,
                         IntStream.range(0, RECORDS)

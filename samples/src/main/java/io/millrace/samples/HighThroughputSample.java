@@ -33,7 +33,7 @@ public final class HighThroughputSample {
         ProducerStats stats;
         try (Producer producer = client.newProducer(settings)) {
             for (int i = 0; i < RECORDS; i++) {
-                String value = "{\"id\":" + i + ",\"state\":\"on its way\",\"lines\":[\"mill\",\"race\",\"wheel\"]}";
+                String value = "{\"id\":" + i + ",\"state\":\"in transit\",\"lines\":[\"mill\",\"race\",\"wheel\"]}";
                 producer.send(
                         ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), Bytes.utf8(value)),
                         (metadata, exception) -> {

@@ -17,9 +17,9 @@ import io.millrace.protocol.v1.ProduceResponse;
 import java.util.List;
 
 /**
- * What an idempotent producer does when an answer is lost, step by step over the gRPC API.
- * {@link io.millrace.client.producer.Producer} does so by itself, unless told otherwise; this is for those who write a
- * client in another language.
+ * A sample that uses the gRPC API directly to show how an idempotent producer retries after a lost response.
+ * {@link io.millrace.client.producer.Producer} does this automatically by default. The sample is meant for authors of
+ * clients in other languages.
  */
 public final class IdempotentRetrySample {
     private static final String TOPIC = "sample-idempotent";
@@ -52,10 +52,10 @@ public final class IdempotentRetrySample {
 
         // Suppose that this response was lost. The client cannot know whether the batch was written, so it resends the
         // same bytes.
-        ProduceResponse again = broker.produce(first);
-        System.out.println("resent: offset " + again.getBaseOffset() + ", duplicate: " + again.getDuplicate());
-        Sample.require(again.getDuplicate(), "the broker detects the duplicate");
-        Sample.require(again.getBaseOffset() == written.getBaseOffset(), "the batch is not written again");
+        ProduceResponse resent = broker.produce(first);
+        System.out.println("resent: offset " + resent.getBaseOffset() + ", duplicate: " + resent.getDuplicate());
+        Sample.require(resent.getDuplicate(), "the broker detects the duplicate");
+        Sample.require(resent.getBaseOffset() == written.getBaseOffset(), "the batch is not written again");
 
         ProduceResponse next = broker.produce(request(producer, 3, "four"));
         Sample.require(next.getBaseOffset() == written.getBaseOffset() + 3, "the next batch follows without a gap");

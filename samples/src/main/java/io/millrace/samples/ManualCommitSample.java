@@ -41,17 +41,17 @@ public final class ManualCommitSample {
                 IntStream.range(0, 10)
                         .mapToObj(i -> ProducerRecord.of(TOPIC, Bytes.utf8("payment " + i)))
                         .toList());
-        long next;
+        long resumeOffset;
         try (Consumer consumer = client.newConsumer(SETTINGS)) {
             List<ConsumerRecord> records = read(consumer, 10);
             for (ConsumerRecord record : records.subList(0, 4)) {
                 consumer.commitSync(record); // commits this record and all earlier ones
             }
-            next = records.get(4).offset();
+            resumeOffset = records.get(4).offset();
         } // simulates a crash while processing the fifth record
         try (Consumer consumer = client.newConsumer(SETTINGS)) {
             List<ConsumerRecord> records = read(consumer, 6);
-            Sample.require(records.get(0).offset() == next, "consumption resumes at the fifth record");
+            Sample.require(records.get(0).offset() == resumeOffset, "consumption resumes at the fifth record");
             CompletableFuture<Long> committed = new CompletableFuture<>();
             consumer.commitAsync((offsets, failure) -> {
                 if (failure == null) {
@@ -64,12 +64,12 @@ public final class ManualCommitSample {
             System.out.println("committed: " + committed.join());
             consumer.commitSync(); // the blocking variant; committing the same offsets again is harmless
             Sample.require(
-                    consumer.committed(Set.of(PARTITION)).equals(Map.of(PARTITION, new OffsetAndMetadata(next + 6))),
+                    consumer.committed(Set.of(PARTITION)).equals(Map.of(PARTITION, new OffsetAndMetadata(resumeOffset + 6))),
                     "all records are committed");
 
             // Metadata is stored with the offset, for example to find the application's matching checkpoint.
             Map<TopicPartition, OffsetAndMetadata> checkpoint =
-                    Map.of(PARTITION, new OffsetAndMetadata(next + 6, "checkpoint-17"));
+                    Map.of(PARTITION, new OffsetAndMetadata(resumeOffset + 6, "checkpoint-17"));
             consumer.commitSync(checkpoint);
             Sample.require(consumer.committed(Set.of(PARTITION)).equals(checkpoint), "the metadata is returned");
         }

@@ -24,7 +24,7 @@ public final class PartitionersSample {
         Sample.createTopic(client, TOPIC, PARTITIONS);
         try (Producer producer = client.newProducer()) {
             int explicit =
-                    producer.sendSync(record("anything").withPartition(3)).partition();
+                    producer.sendSync(recordWithoutKey("anything").withPartition(3)).partition();
             System.out.println("explicit partition: " + explicit);
             Sample.require(explicit == 3, "a record goes to its explicit partition");
 
@@ -38,7 +38,7 @@ public final class PartitionersSample {
             // Records without a key go to one partition until they fill a batch, and then to the next.
             Set<Integer> used = new TreeSet<>();
             for (int i = 0; i < PARTITIONS; i++) {
-                used.add(producer.sendSync(record("x".repeat(600_000))).partition());
+                used.add(producer.sendSync(recordWithoutKey("x".repeat(600_000))).partition());
             }
             System.out.println("without a key: " + used);
             Sample.require(used.size() == PARTITIONS, "records without a key are spread across all partitions");
@@ -49,13 +49,13 @@ public final class PartitionersSample {
             return value == null ? 0 : value.size() % partitions;
         });
         try (Producer producer = client.newProducer(ProducerSettings.DEFAULT.withHooks(byLength))) {
-            int chosen = producer.sendSync(record("12345")).partition();
+            int chosen = producer.sendSync(recordWithoutKey("12345")).partition();
             System.out.println("custom partitioner: " + chosen);
             Sample.require(chosen == 5 % PARTITIONS, "the custom partitioner is used");
         }
     }
 
-    private static ProducerRecord record(String value) {
+    private static ProducerRecord recordWithoutKey(String value) {
         return ProducerRecord.of(TOPIC, Bytes.utf8(value));
     }
 }

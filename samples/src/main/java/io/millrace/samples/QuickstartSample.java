@@ -33,25 +33,25 @@ public final class QuickstartSample {
                 sent.add(producer.send(ProducerRecord.of(TOPIC, Bytes.utf8("key-" + i), Bytes.utf8("value-" + i))));
             }
         }
-        long first = sent.get(0).join().offset();
-        System.out.println("written: offsets " + first + " to "
+        long firstOffset = sent.get(0).join().offset();
+        System.out.println("written: offsets " + firstOffset + " to "
                 + sent.get(RECORDS - 1).join().offset());
 
         // A reader has no position. Each fetch specifies an offset, and the result contains the next one.
         PartitionReader reader = client.reader(TOPIC, 0);
-        long next = first;
-        while (next < first + RECORDS) {
-            FetchedRecords fetched = reader.fetch(next).join();
+        long nextOffset = firstOffset;
+        while (nextOffset < firstOffset + RECORDS) {
+            FetchedRecords fetched = reader.fetch(nextOffset).join();
             for (StoredRecord record : fetched.records()) {
                 Bytes value = record.value();
                 String text = value == null ? "null" : value.toUtf8();
                 System.out.println(record.offset() + ": " + text);
-                long index = record.offset() - first;
+                long index = record.offset() - firstOffset;
                 Sample.require(
                         index >= RECORDS || text.equals("value-" + index),
                         "the records read match the records written");
             }
-            next = fetched.nextOffset();
+            nextOffset = fetched.nextOffset();
         }
     }
 }

@@ -40,8 +40,7 @@ public final class ReplaySample {
             consumer.assign(consumer.partitionsOf(TOPIC));
             consumer.seekToTimestamp(since.toEpochMilli());
             while (replayed.size() < 10) {
-                // Producers set the timestamps, so later records can have older ones. Here they come from an earlier
-                // run.
+                // Producers set the timestamps, so older records can follow. Also skip records of earlier runs.
                 consumer.poll(Duration.ofSeconds(1)).stream()
                         .filter(record -> record.timestampMillis() >= since.toEpochMilli())
                         .filter(record ->

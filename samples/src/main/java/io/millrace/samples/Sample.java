@@ -4,14 +4,9 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.admin.Admin;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.MillraceException;
-import io.millrace.client.consumer.FetchedRecords;
-import io.millrace.client.consumer.PartitionReader;
 import io.millrace.client.producer.Producer;
 import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.SendResult;
-import io.millrace.protocol.Bytes;
-import io.millrace.protocol.record.StoredRecord;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -43,23 +38,6 @@ final class Sample {
                 throw e;
             }
         }
-    }
-
-    /** Returns the values from the given offset to the end of the partition, as text. */
-    static List<String> read(MillraceClient client, String topic, int partition, long from) {
-        PartitionReader reader = client.reader(topic, partition);
-        long end = reader.offsets().join().latest();
-        List<String> values = new ArrayList<>();
-        long next = from;
-        while (next < end) {
-            FetchedRecords fetched = reader.fetch(next).join();
-            for (StoredRecord record : fetched.records()) {
-                Bytes value = record.value();
-                values.add(value == null ? "null" : value.toUtf8());
-            }
-            next = fetched.nextOffset();
-        }
-        return values;
     }
 
     /** Sends the records and waits until all are acknowledged. */

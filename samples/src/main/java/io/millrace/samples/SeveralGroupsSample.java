@@ -25,11 +25,12 @@ public final class SeveralGroupsSample {
 
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 3);
-        Bytes book = Bytes.utf8("a book, ordered in run " + System.currentTimeMillis());
+        // The timestamp distinguishes the orders of this run from those of earlier runs.
+        Bytes orderValue = Bytes.utf8("a book, ordered in run " + System.currentTimeMillis());
         Sample.write(
                 client,
                 IntStream.range(0, RECORDS)
-                        .mapToObj(i -> ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), book))
+                        .mapToObj(i -> ProducerRecord.of(TOPIC, Bytes.utf8("order-" + i), orderValue))
                         .toList());
         for (String group : List.of("sample-billing", "sample-shipping")) {
             try (Consumer consumer = client.newConsumer(ConsumerSettings.DEFAULT.withGroup(group))) {
@@ -37,7 +38,7 @@ public final class SeveralGroupsSample {
                 int read = 0;
                 while (read < RECORDS) {
                     for (ConsumerRecord order : consumer.poll(Duration.ofSeconds(1))) {
-                        read += Objects.equals(order.value(), book) ? 1 : 0;
+                        read += Objects.equals(order.value(), orderValue) ? 1 : 0;
                     }
                 }
                 consumer.commitSync();

@@ -14,7 +14,7 @@ import io.millrace.client.serialization.Serdes;
 import io.millrace.protocol.Bytes;
 import java.time.Duration;
 
-/** Writes and reads string keys with JSON values, and skips a record that is not valid JSON. */
+/** A sample that writes and reads string keys with JSON values, and skips a record that is not valid JSON. */
 public final class TypedSample {
     private static final String TOPIC = "sample-typed";
 

@@ -21,7 +21,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 public final class WorkerPoolSample {
     private static final String TOPIC = "sample-worker-pool";
     private static final int CUSTOMERS = 20;
-    private static final int ORDERS_EACH = 50;
+    private static final int ORDERS_PER_CUSTOMER = 50;
 
     private WorkerPoolSample() {}
 
@@ -32,9 +32,9 @@ public final class WorkerPoolSample {
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, 1);
         TopicPartition partition = new TopicPartition(TOPIC, 0);
-        long before = Sample.endOffset(client, TOPIC, 0);
+        long startOffset = Sample.endOffset(client, TOPIC, 0);
         List<ProducerRecord> orders = new ArrayList<>();
-        for (int order = 0; order < ORDERS_EACH; order++) {
+        for (int order = 0; order < ORDERS_PER_CUSTOMER; order++) {
             for (int customer = 0; customer < CUSTOMERS; customer++) {
                 orders.add(ProducerRecord.of(
                         TOPIC, Bytes.utf8("customer-" + customer), Bytes.utf8(Integer.toString(order))));
@@ -46,14 +46,14 @@ public final class WorkerPoolSample {
         AtomicInteger handled = new AtomicInteger();
         try (Consumer consumer = client.newConsumer()) {
             consumer.assign(List.of(partition));
-            consumer.seek(partition, before);
+            consumer.seek(partition, startOffset);
             consumer.forEach(WorkerSettings.DEFAULT.withWorkers(4).withOrder(Order.KEY), record -> {
                 int order =
                         Integer.parseInt(Objects.requireNonNull(record.value()).toUtf8());
                 Integer last = lastOrder.put(Objects.requireNonNull(record.key()), order);
                 Sample.require(order == (last == null ? 0 : last + 1), "a customer's orders are handled in order");
                 threads.put(Thread.currentThread().getName(), true);
-                if (handled.incrementAndGet() == CUSTOMERS * ORDERS_EACH) {
+                if (handled.incrementAndGet() == CUSTOMERS * ORDERS_PER_CUSTOMER) {
                     consumer.wakeup(); // forEach returns once all workers have finished
                 }
             });

@@ -74,7 +74,7 @@ final class ClusterStatusCommand implements Runnable {
                 cluster,
                 admin.listBrokers(),
                 admin.listTopics(true),
-                admin.askHealth(cluster.brokers()),
+                admin.describeHealth(cluster.brokers()),
                 Instant.now());
         return json ? Json.line(status::writeTo) : status.text() + (status.isHealthy() ? rebalanceHint(admin) : "");
     }

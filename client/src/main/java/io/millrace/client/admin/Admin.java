@@ -215,7 +215,7 @@ public interface Admin {
      * @return the health by broker id; brokers that did not respond are omitted
      * @throws MillraceException INTERRUPTED
      */
-    SortedMap<Integer, BrokerHealth> askHealth(Collection<ClusterDescription.BrokerDescription> brokers);
+    SortedMap<Integer, BrokerHealth> describeHealth(Collection<ClusterDescription.BrokerDescription> brokers);
 
     /**
      * Lists all registered brokers.
@@ -282,7 +282,8 @@ public interface Admin {
     List<Integer> removeVoter(int brokerId);
 
     /**
-     * Changes dynamic broker settings at runtime. {@link BrokerConfig.Setting#dynamic} shows which settings are dynamic.
+     * Changes dynamic broker settings at runtime. {@link BrokerConfig.Setting#dynamic} shows which settings are
+     * dynamic.
      *
      * @param broker the broker's id, or empty for the cluster-wide defaults, which apply to brokers without their own
      *     override

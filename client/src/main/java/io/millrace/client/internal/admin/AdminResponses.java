@@ -184,12 +184,12 @@ final class AdminResponses {
     static LeaderRebalancePlan leaderPlan(RebalanceLeadersResponse response) {
         return new LeaderRebalancePlan(
                 response.getMovesList().stream()
-                        .map(move -> new LeaderRebalancePlan.Transfer(
-                                move.getTopic(), move.getPartition(), move.getFrom(), move.getTo(), move.getReason()))
+                        .map(transfer -> new LeaderRebalancePlan.Transfer(
+                                transfer.getTopic(), transfer.getPartition(), transfer.getFrom(), transfer.getTo(), transfer.getReason()))
                         .toList(),
                 response.getBrokersList().stream()
-                        .map(share -> new LeaderRebalancePlan.LeaderLoad(
-                                share.getBrokerId(), share.getBefore(), share.getAfter()))
+                        .map(load -> new LeaderRebalancePlan.LeaderLoad(
+                                load.getBrokerId(), load.getBefore(), load.getAfter()))
                         .toList());
     }
 

@@ -77,11 +77,11 @@ public final class DefaultAdmin implements Admin {
     private static final Duration HEALTH_TIMEOUT = Duration.ofSeconds(4);
 
     private final ClientSettings settings;
-    private final RetryingCaller calls;
+    private final RetryingCaller caller;
 
-    public DefaultAdmin(ClientSettings settings, RetryingCaller calls) {
+    public DefaultAdmin(ClientSettings settings, RetryingCaller caller) {
         this.settings = settings;
-        this.calls = calls;
+        this.caller = caller;
     }
 
     @Override
@@ -99,9 +99,9 @@ public final class DefaultAdmin implements Admin {
                 .putAllSettings(newTopic.configs())
                 .setLeaderWaitMillis(millis(leaderWait))
                 .build();
-        Topic topic = Futures.await(change(AdminServiceGrpc.getCreateTopicMethod(), request))
+        Topic topic = Futures.await(sendChange(AdminServiceGrpc.getCreateTopicMethod(), request))
                 .getTopic();
-        calls.metadata().merge(topic);
+        caller.metadata().merge(topic);
         return AdminResponses.topic(topic, List.of());
     }
 
@@ -120,9 +120,9 @@ public final class DefaultAdmin implements Admin {
                 .addAllAssignment(assignment(change.assignment()))
                 .setLeaderWaitMillis(millis(leaderWait))
                 .build();
-        Topic topic = Futures.await(change(AdminServiceGrpc.getAlterTopicMethod(), request))
+        Topic topic = Futures.await(sendChange(AdminServiceGrpc.getAlterTopicMethod(), request))
                 .getTopic();
-        calls.metadata().merge(topic);
+        caller.metadata().merge(topic);
         return AdminResponses.topic(topic, List.of());
     }
 
@@ -130,8 +130,8 @@ public final class DefaultAdmin implements Admin {
     public void deleteTopic(String name) {
         DeleteTopicRequest request =
                 DeleteTopicRequest.newBuilder().setName(name).build();
-        Futures.await(change(AdminServiceGrpc.getDeleteTopicMethod(), request));
-        calls.metadata().forget(name);
+        Futures.await(sendChange(AdminServiceGrpc.getDeleteTopicMethod(), request));
+        caller.metadata().forget(name);
     }
 
     @Override
@@ -139,7 +139,7 @@ public final class DefaultAdmin implements Admin {
         ListTopicsRequest request = ListTopicsRequest.newBuilder()
                 .setIncludeInternal(includeInternal)
                 .build();
-        return Futures.await(calls.read(AdminServiceGrpc.getListTopicsMethod(), request)).getTopicsList().stream()
+        return Futures.await(caller.read(AdminServiceGrpc.getListTopicsMethod(), request)).getTopicsList().stream()
                 .map(topic -> AdminResponses.topic(topic, List.of()))
                 .sorted(Comparator.comparing(TopicDescription::name))
                 .toList();
@@ -149,7 +149,7 @@ public final class DefaultAdmin implements Admin {
     public TopicDescription describeTopic(String name) {
         DescribeTopicRequest request =
                 DescribeTopicRequest.newBuilder().setName(name).build();
-        var response = Futures.await(calls.read(AdminServiceGrpc.getDescribeTopicMethod(), request));
+        var response = Futures.await(caller.read(AdminServiceGrpc.getDescribeTopicMethod(), request));
         return AdminResponses.topic(response.getTopic(), response.getPartitionsList());
     }
 
@@ -160,15 +160,15 @@ public final class DefaultAdmin implements Admin {
                 .setPartition(partition)
                 .setBrokerId(broker)
                 .build();
-        Futures.await(change(AdminServiceGrpc.getTransferLeaderMethod(), request));
-        calls.metadata().forget(topic);
+        Futures.await(sendChange(AdminServiceGrpc.getTransferLeaderMethod(), request));
+        caller.metadata().forget(topic);
     }
 
     @Override
     public LeaderRebalancePlan rebalanceLeaders(boolean dryRun) {
         RebalanceLeadersRequest request =
                 RebalanceLeadersRequest.newBuilder().setDryRun(dryRun).build();
-        return AdminResponses.leaderPlan(Futures.await(change(AdminServiceGrpc.getRebalanceLeadersMethod(), request)));
+        return AdminResponses.leaderPlan(Futures.await(sendChange(AdminServiceGrpc.getRebalanceLeadersMethod(), request)));
     }
 
     @Override
@@ -184,21 +184,21 @@ public final class DefaultAdmin implements Admin {
 
     private ReplicaRebalancePlan rebalanceReplicas(RebalanceReplicasRequest request) {
         return AdminResponses.replicaPlan(
-                Futures.await(change(AdminServiceGrpc.getRebalanceReplicasMethod(), request)));
+                Futures.await(sendChange(AdminServiceGrpc.getRebalanceReplicasMethod(), request)));
     }
 
     @Override
     public ClusterDescription describeCluster() {
         return AdminResponses.cluster(Futures.await(
-                calls.read(ClusterServiceGrpc.getGetMetadataMethod(), GetMetadataRequest.getDefaultInstance())));
+                caller.read(ClusterServiceGrpc.getGetMetadataMethod(), GetMetadataRequest.getDefaultInstance())));
     }
 
     @Override
-    public SortedMap<Integer, BrokerHealth> askHealth(Collection<ClusterDescription.BrokerDescription> brokers) {
+    public SortedMap<Integer, BrokerHealth> describeHealth(Collection<ClusterDescription.BrokerDescription> brokers) {
         SortedMap<Integer, BrokerHealth> healthByBroker = new ConcurrentSkipListMap<>();
         List<CompletableFuture<?>> requests = new ArrayList<>();
         for (ClusterDescription.BrokerDescription broker : brokers) {
-            requests.add(calls.callOnce(
+            requests.add(caller.callOnce(
                             broker.address(),
                             ClusterServiceGrpc.getGetHealthMethod(),
                             GetHealthRequest.getDefaultInstance(),
@@ -213,7 +213,7 @@ public final class DefaultAdmin implements Admin {
     @Override
     public List<BrokerListing> listBrokers() {
         return Futures.await(
-                        calls.read(AdminServiceGrpc.getListBrokersMethod(), ListBrokersRequest.getDefaultInstance()))
+                        caller.read(AdminServiceGrpc.getListBrokersMethod(), ListBrokersRequest.getDefaultInstance()))
                 .getBrokersList()
                 .stream()
                 .map(AdminResponses::brokerListing)
@@ -227,27 +227,27 @@ public final class DefaultAdmin implements Admin {
                 .setDryRun(dryRun)
                 .build();
         return AdminResponses.reassignmentPlan(
-                Futures.await(change(AdminServiceGrpc.getDrainBrokerMethod(), request, true)));
+                Futures.await(sendChange(AdminServiceGrpc.getDrainBrokerMethod(), request, true)));
     }
 
     @Override
     public void undrainBroker(int broker) {
         UndrainBrokerRequest request =
                 UndrainBrokerRequest.newBuilder().setBrokerId(broker).build();
-        Futures.await(change(AdminServiceGrpc.getUndrainBrokerMethod(), request, true));
+        Futures.await(sendChange(AdminServiceGrpc.getUndrainBrokerMethod(), request, true));
     }
 
     @Override
     public void unregisterBroker(int broker) {
         UnregisterBrokerRequest request =
                 UnregisterBrokerRequest.newBuilder().setBrokerId(broker).build();
-        Futures.await(change(AdminServiceGrpc.getUnregisterBrokerMethod(), request));
+        Futures.await(sendChange(AdminServiceGrpc.getUnregisterBrokerMethod(), request));
     }
 
     @Override
     public QuorumDescription listVoters() {
         return AdminResponses.quorum(Futures.await(
-                calls.read(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance())));
+                caller.read(AdminServiceGrpc.getListVotersMethod(), ListVotersRequest.getDefaultInstance())));
     }
 
     @Override
@@ -263,7 +263,7 @@ public final class DefaultAdmin implements Admin {
     private List<Integer> changeVoter(MethodDescriptor<ChangeVoterRequest, ChangeVoterResponse> method, int brokerId) {
         ChangeVoterRequest request =
                 ChangeVoterRequest.newBuilder().setBrokerId(brokerId).build();
-        return List.copyOf(Futures.await(change(method, request, true)).getTargetVotersList());
+        return List.copyOf(Futures.await(sendChange(method, request, true)).getTargetVotersList());
     }
 
     @Override
@@ -271,7 +271,7 @@ public final class DefaultAdmin implements Admin {
         AlterBrokerConfigRequest.Builder request =
                 AlterBrokerConfigRequest.newBuilder().putAllSettings(settings).addAllResetSettings(reset);
         broker.ifPresent(request::setBrokerId);
-        return Futures.await(change(AdminServiceGrpc.getAlterBrokerConfigMethod(), request.build()))
+        return Futures.await(sendChange(AdminServiceGrpc.getAlterBrokerConfigMethod(), request.build()))
                 .getChanged();
     }
 
@@ -280,7 +280,7 @@ public final class DefaultAdmin implements Admin {
         DescribeBrokerConfigRequest request = DescribeBrokerConfigRequest.getDefaultInstance();
         if (broker.isEmpty()) {
             return AdminResponses.brokerConfig(
-                    Futures.await(calls.read(AdminServiceGrpc.getDescribeBrokerConfigMethod(), request)));
+                    Futures.await(caller.read(AdminServiceGrpc.getDescribeBrokerConfigMethod(), request)));
         }
         HostPort address = describeCluster().brokers().stream()
                 .filter(candidate -> candidate.id() == broker.getAsInt())
@@ -290,7 +290,7 @@ public final class DefaultAdmin implements Admin {
                         ErrorCode.UNKNOWN_BROKER,
                         "Broker " + broker.getAsInt() + " is not registered in the cluster",
                         Map.of("broker", "" + broker.getAsInt())));
-        return AdminResponses.brokerConfig(Futures.await(calls.callOnce(
+        return AdminResponses.brokerConfig(Futures.await(caller.callOnce(
                 address, AdminServiceGrpc.getDescribeBrokerConfigMethod(), request, settings.attemptTimeout())));
     }
 
@@ -304,7 +304,7 @@ public final class DefaultAdmin implements Admin {
                 .setPartition(partition.partition())
                 .addAllBrokers(brokers)));
         return AdminResponses.reassignmentPlan(
-                Futures.await(change(AdminServiceGrpc.getReassignPartitionsMethod(), request.build())));
+                Futures.await(sendChange(AdminServiceGrpc.getReassignPartitionsMethod(), request.build())));
     }
 
     @Override
@@ -315,12 +315,12 @@ public final class DefaultAdmin implements Admin {
                 .setReplace(replace)
                 .build();
         return AdminResponses.reassignmentPlan(
-                Futures.await(change(AdminServiceGrpc.getReassignPartitionsMethod(), request)));
+                Futures.await(sendChange(AdminServiceGrpc.getReassignPartitionsMethod(), request)));
     }
 
     @Override
     public List<PartitionReassignment> listReassignments() {
-        return Futures.await(calls.read(
+        return Futures.await(caller.read(
                         AdminServiceGrpc.getListReassignmentsMethod(), ListReassignmentsRequest.getDefaultInstance()))
                 .getReassignmentsList()
                 .stream()
@@ -330,7 +330,7 @@ public final class DefaultAdmin implements Admin {
 
     @Override
     public List<GroupListing> listGroups() {
-        return Futures.await(calls.read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance()))
+        return Futures.await(caller.read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance()))
                 .getGroupsList()
                 .stream()
                 .map(group -> new GroupListing(
@@ -342,14 +342,14 @@ public final class DefaultAdmin implements Admin {
     public GroupDescription describeGroup(String group) {
         DescribeGroupRequest request =
                 DescribeGroupRequest.newBuilder().setGroup(group).build();
-        return AdminResponses.group(Futures.await(calls.read(GroupServiceGrpc.getDescribeGroupMethod(), request)));
+        return AdminResponses.group(Futures.await(caller.read(GroupServiceGrpc.getDescribeGroupMethod(), request)));
     }
 
     @Override
     public void deleteGroup(String group) {
         DeleteGroupRequest request =
                 DeleteGroupRequest.newBuilder().setGroup(group).build();
-        Futures.await(change(GroupServiceGrpc.getDeleteGroupMethod(), request));
+        Futures.await(sendChange(GroupServiceGrpc.getDeleteGroupMethod(), request));
     }
 
     @Override
@@ -368,7 +368,7 @@ public final class DefaultAdmin implements Admin {
         } else {
             request.setEarliest(true);
         }
-        return Futures.await(change(GroupServiceGrpc.getResetOffsetsMethod(), request.build()))
+        return Futures.await(sendChange(GroupServiceGrpc.getResetOffsetsMethod(), request.build()))
                 .getOffsetsList()
                 .stream()
                 .map(reset -> new OffsetReset(
@@ -394,21 +394,21 @@ public final class DefaultAdmin implements Admin {
                 .toList();
     }
 
-    private <Q, S> CompletableFuture<S> change(MethodDescriptor<Q, S> method, Q request) {
-        return change(method, request, false);
+    private <ReqT, RespT> CompletableFuture<RespT> sendChange(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return sendChange(method, request, false);
     }
 
     /**
      * Sends a change. One attempt may use the whole timeout, because the controller waits for leaders.
      *
-     * @param repeatable whether the request is idempotent, and may be retried after an unknown outcome
+     * @param idempotent whether the request is idempotent, and may be retried after an unknown outcome
      */
-    private <Q, S> CompletableFuture<S> change(MethodDescriptor<Q, S> method, Q request, boolean repeatable) {
-        return calls.call(new RetryingCaller.Request<>(
+    private <ReqT, RespT> CompletableFuture<RespT> sendChange(MethodDescriptor<ReqT, RespT> method, ReqT request, boolean idempotent) {
+        return caller.call(new RetryingCaller.Request<>(
                         method,
                         request,
                         RetryingCaller.Route.AnyBroker.ANY,
-                        repeatable,
+                        idempotent,
                         settings.timeout(),
                         settings.timeout()))
                 .thenApply(Reply::message);

@@ -20,18 +20,18 @@ import org.jspecify.annotations.Nullable;
 /**
  * The partitions that a consumer currently reads, each with the {@link PartitionFetcher} that prefetches its records.
  *
- * <p>A partition's position is stored both in its feed and in {@link HandledOffsetTracker}. Code that changes one or reads
- * both holds the monitor of the {@code HandledOffsetTracker}. Otherwise a commit could name a position that the application
- * has just left with a seek. Only the polling thread may take records; the other methods are thread-safe.
+ * <p>A partition's position is stored both in its fetcher and in {@link HandledOffsetTracker}. Code that changes one or
+ * reads both holds the monitor of the {@code HandledOffsetTracker}. Otherwise a commit could use a position from before
+ * a seek. Only the polling thread may take records; the other methods are thread-safe.
  */
 final class AssignedPartitions {
-    private final Map<TopicPartition, PartitionFetcher> feeds = new ConcurrentHashMap<>();
-    private final HandledOffsetTracker handled;
+    private final Map<TopicPartition, PartitionFetcher> fetchers = new ConcurrentHashMap<>();
+    private final HandledOffsetTracker offsetTracker;
     private final Consumer<TopicPartition> onSeek;
 
     /**
      * For each partition, the record that did not fit into its worker's queue. Later records of the partition wait
-     * behind it. Guarded by {@link #handled}.
+     * behind it. Guarded by {@link #offsetTracker}.
      */
     private final Map<TopicPartition, ConsumerRecord> deferred = new HashMap<>();
 
@@ -41,24 +41,24 @@ final class AssignedPartitions {
     /**
      * Creates an empty assignment.
      *
-     * @param onSeek called for each seek, with the monitor of {@code handled} held
+     * @param onSeek called for each seek, with the monitor of {@code offsetTracker} held
      */
-    AssignedPartitions(HandledOffsetTracker handled, Consumer<TopicPartition> onSeek) {
-        this.handled = handled;
+    AssignedPartitions(HandledOffsetTracker offsetTracker, Consumer<TopicPartition> onSeek) {
+        this.offsetTracker = offsetTracker;
         this.onSeek = onSeek;
     }
 
-    void put(PartitionFetcher feed) {
-        feeds.put(feed.partition(), feed);
+    void put(PartitionFetcher fetcher) {
+        fetchers.put(fetcher.partition(), fetcher);
     }
 
-    void addIfAbsent(TopicPartition partition, Function<TopicPartition, PartitionFetcher> newFeed) {
-        feeds.computeIfAbsent(partition, newFeed);
+    void addIfAbsent(TopicPartition partition, Function<TopicPartition, PartitionFetcher> newFetcher) {
+        fetchers.computeIfAbsent(partition, newFetcher);
     }
 
     void remove(TopicPartition partition) {
-        synchronized (handled) {
-            PartitionFetcher removed = feeds.remove(partition);
+        synchronized (offsetTracker) {
+            PartitionFetcher removed = fetchers.remove(partition);
             if (removed != null) {
                 removed.close();
             }
@@ -67,50 +67,53 @@ final class AssignedPartitions {
     }
 
     int size() {
-        return feeds.size();
+        return fetchers.size();
     }
 
     Set<TopicPartition> snapshot() {
-        return Set.copyOf(feeds.keySet());
+        return Set.copyOf(fetchers.keySet());
     }
 
     Set<TopicPartition> paused() {
         Set<TopicPartition> paused = new LinkedHashSet<>();
-        feeds.values().stream().filter(PartitionFetcher::isPaused).forEach(feed -> paused.add(feed.partition()));
+        fetchers.values().stream().filter(PartitionFetcher::isPaused).forEach(fetcher -> paused.add(fetcher.partition()));
         return paused;
     }
 
-    /** Returns a partition's feed, or throws {@link IllegalStateException} if the partition is not assigned. */
+    /** Returns a partition's fetcher, or throws {@link IllegalStateException} if the partition is not assigned. */
     PartitionFetcher get(TopicPartition partition) {
-        PartitionFetcher feed = feeds.get(partition);
-        if (feed == null) {
+        PartitionFetcher fetcher = fetchers.get(partition);
+        if (fetcher == null) {
             throw new IllegalStateException(partition + " is not assigned to this consumer");
         }
-        return feed;
+        return fetcher;
     }
 
-    /** Looks up all feeds at once, so that an unassigned partition fails a call before it has any effect. */
+    /** Looks up all fetchers at once, so that an unassigned partition fails a call before it has any effect. */
     List<PartitionFetcher> getAll(Collection<TopicPartition> partitions) {
         return partitions.stream().map(this::get).toList();
     }
 
-    void seek(PartitionFetcher feed, StartPosition position) {
-        synchronized (handled) {
-            handled.onSeek(feed.partition());
-            onSeek.accept(feed.partition());
-            deferred.remove(feed.partition());
-            feed.seek(position);
+    void seek(PartitionFetcher fetcher, StartPosition position) {
+        synchronized (offsetTracker) {
+            offsetTracker.onSeek(fetcher.partition());
+            onSeek.accept(fetcher.partition());
+            deferred.remove(fetcher.partition());
+            fetcher.seek(position);
         }
     }
 
-    /** Lets all feeds fetch, and returns them in an order that rotates with each call. */
+    /**
+     * Starts a fetch for each partition that needs one, and returns the fetchers in an order that rotates with each
+     * call.
+     */
     List<PartitionFetcher> nextRound() {
-        List<PartitionFetcher> round = new ArrayList<>(feeds.values());
-        for (PartitionFetcher feed : round) {
-            feed.maybeFetch();
-            synchronized (handled) {
-                if (isCurrent(feed) && !deferred.containsKey(feed.partition())) {
-                    feed.position().ifPresent(position -> handled.initPosition(feed.partition(), position));
+        List<PartitionFetcher> round = new ArrayList<>(fetchers.values());
+        for (PartitionFetcher fetcher : round) {
+            fetcher.maybeFetch();
+            synchronized (offsetTracker) {
+                if (isCurrent(fetcher) && !deferred.containsKey(fetcher.partition())) {
+                    fetcher.position().ifPresent(position -> offsetTracker.initPosition(fetcher.partition(), position));
                 }
             }
         }
@@ -123,25 +126,27 @@ final class AssignedPartitions {
     /** Takes up to the given number of prefetched records, in one round over the partitions. */
     List<ConsumerRecord> take(int recordsMax) {
         List<ConsumerRecord> records = new ArrayList<>();
-        for (PartitionFetcher feed : nextRound()) {
-            feed.take(records, recordsMax - records.size());
+        for (PartitionFetcher fetcher : nextRound()) {
+            fetcher.take(records, recordsMax - records.size());
         }
         return records;
     }
 
-    /** Passes a feed's next record to the workers. Returns false if there is none, or if its worker's queue is full. */
-    boolean offerNext(PartitionFetcher feed, WorkerPool workers) {
-        synchronized (handled) {
-            ConsumerRecord first = deferred.remove(feed.partition());
-            ConsumerRecord record = first == null ? feed.take() : first;
+    /**
+     * Passes a fetcher's next record to the workers. Returns false if there is none, or if its worker's queue is full.
+     */
+    boolean offerNext(PartitionFetcher fetcher, WorkerPool workers) {
+        synchronized (offsetTracker) {
+            ConsumerRecord first = deferred.remove(fetcher.partition());
+            ConsumerRecord record = first == null ? fetcher.take() : first;
             if (record == null) {
                 return false;
             }
-            handled.start(record);
+            offsetTracker.start(record);
             boolean accepted = workers.offer(record);
             if (!accepted) {
-                handled.undoStart(record);
-                deferred.put(feed.partition(), record);
+                offsetTracker.undoStart(record);
+                deferred.put(fetcher.partition(), record);
             }
             return accepted;
         }
@@ -149,13 +154,13 @@ final class AssignedPartitions {
 
     /** Rewinds the partitions to redeliver deferred records and those that workers dropped after a failure. */
     void rewindUnprocessed() {
-        synchronized (handled) {
-            deferred.values().forEach(handled::start);
+        synchronized (offsetTracker) {
+            deferred.values().forEach(offsetTracker::start);
             deferred.clear();
-            handled.discardInProgress().forEach((partition, firstOffset) -> {
-                PartitionFetcher feed = feeds.get(partition);
-                if (feed != null && feed.position().orElse(0) > firstOffset) {
-                    feed.seek(new StartPosition.At(firstOffset));
+            offsetTracker.discardInProgress().forEach((partition, firstOffset) -> {
+                PartitionFetcher fetcher = fetchers.get(partition);
+                if (fetcher != null && fetcher.position().orElse(0) > firstOffset) {
+                    fetcher.seek(new StartPosition.At(firstOffset));
                 }
             });
         }
@@ -163,10 +168,10 @@ final class AssignedPartitions {
 
     /** Marks all records before the current positions as processed. */
     void markDeliveredAsProcessed() {
-        for (PartitionFetcher feed : feeds.values()) {
-            synchronized (handled) {
-                if (isCurrent(feed)) {
-                    feed.position().ifPresent(position -> handled.advanceTo(feed.partition(), position));
+        for (PartitionFetcher fetcher : fetchers.values()) {
+            synchronized (offsetTracker) {
+                if (isCurrent(fetcher)) {
+                    fetcher.position().ifPresent(position -> offsetTracker.advanceTo(fetcher.partition(), position));
                 }
             }
         }
@@ -183,17 +188,17 @@ final class AssignedPartitions {
     }
 
     private void throwFirst(Function<PartitionFetcher, @Nullable MillraceException> failureOf) {
-        for (PartitionFetcher feed : feeds.values()) {
-            MillraceException failure = failureOf.apply(feed);
+        for (PartitionFetcher fetcher : fetchers.values()) {
+            MillraceException failure = failureOf.apply(fetcher);
             if (failure != null) {
                 throw ClientErrors.withCallerStack(failure);
             }
         }
     }
 
-    /** Returns false if another thread has changed the assignment and removed or replaced this feed. */
+    /** Returns false if another thread has changed the assignment and removed or replaced this fetcher. */
     @SuppressWarnings("ReferenceEquality")
-    private boolean isCurrent(PartitionFetcher feed) {
-        return feeds.get(feed.partition()) == feed;
+    private boolean isCurrent(PartitionFetcher fetcher) {
+        return fetchers.get(fetcher.partition()) == fetcher;
     }
 }

@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
  * revoked while its records are being returned.
  */
 final class ConsumerCoordinator {
-    /** How many commit timeouts a commit may wait for earlier commits. Queued commits would otherwise pile up. */
-    private static final int EARLIER_COMMITS_MAX = 2;
+    /** The maximum wait for earlier commits, in multiples of the commit timeout. It bounds the queue of commits. */
+    private static final int QUEUE_WAIT_TIMEOUTS_MAX = 2;
 
     /** How long an interrupted thread still waits for an operation that normally completes immediately. */
     private static final Duration INTERRUPTED_WAIT = Duration.ofSeconds(1);
@@ -47,8 +47,8 @@ final class ConsumerCoordinator {
     }
 
     private final GroupMember member;
-    private final OffsetResetStrategy reset;
-    private final HandledOffsetTracker handled;
+    private final OffsetResetStrategy autoOffsetReset;
+    private final HandledOffsetTracker offsetTracker;
     private final Timers timers;
     private final Partitions partitions;
     private final Duration autoCommitInterval;
@@ -79,13 +79,13 @@ final class ConsumerCoordinator {
 
     ConsumerCoordinator(
             GroupMember member,
-            OffsetResetStrategy reset,
-            HandledOffsetTracker handled,
+            OffsetResetStrategy autoOffsetReset,
+            HandledOffsetTracker offsetTracker,
             Timers timers,
             Partitions partitions) {
         this.member = member;
-        this.reset = reset;
-        this.handled = handled;
+        this.autoOffsetReset = autoOffsetReset;
+        this.offsetTracker = offsetTracker;
         this.timers = timers;
         this.partitions = partitions;
         this.autoCommitInterval = member.settings().autoCommitInterval();
@@ -150,7 +150,7 @@ final class ConsumerCoordinator {
 
     private void forget(TopicPartition partition) {
         partitions.stopFetching(partition);
-        handled.forget(partition);
+        offsetTracker.forget(partition);
         committed.remove(partition);
         pendingSeeks.remove(partition);
         truncatedFrom.remove(partition);
@@ -175,14 +175,15 @@ final class ConsumerCoordinator {
         for (GroupMembership.TopicIdPartition owned : all) {
             partitions.stopFetching(owned.partition());
             long since = revokingSinceNanos.computeIfAbsent(owned, first -> now);
-            if (!handled.hasInProgress(owned.partition())) {
+            if (!offsetTracker.hasInProgress(owned.partition())) {
                 drained.add(owned);
             } else if (now - since >= member.settings().maxPollInterval().toNanos()) {
                 timedOut.add(owned);
             }
         }
         if (!timedOut.isEmpty()) {
-            // Rule 4: other members own these partitions by now. Workers skip the records that they have not started.
+            // Rule 4 in groups.proto: other members own these partitions by now. Workers skip the records that they
+            // have not started.
             try {
                 onLost(topicPartitions(timedOut));
             } finally { // the listener may throw, here and below
@@ -222,10 +223,10 @@ final class ConsumerCoordinator {
     }
 
     /** Commits the handled offsets of the given partitions if auto-commit is enabled. */
-    private CompletableFuture<Boolean> commitFinal(Set<TopicPartition> ending) {
-        synchronized (handled) {
+    private CompletableFuture<Boolean> commitFinal(Set<TopicPartition> released) {
+        synchronized (offsetTracker) {
             Map<TopicPartition, Long> last = uncommitted();
-            last.keySet().retainAll(ending);
+            last.keySet().retainAll(released);
             return autoCommitInterval.isZero() || last.isEmpty()
                     ? CompletableFuture.completedFuture(true)
                     : commit(HandledOffsetTracker.withoutMetadata(last));
@@ -234,14 +235,14 @@ final class ConsumerCoordinator {
 
     private void activateAssigned() {
         Set<TopicPartition> activated = new HashSet<>();
-        for (GroupMember.ReadyPartition beginning : member.partitionsToStart()) {
-            TopicPartition partition = beginning.owned().partition();
-            if (member.start(beginning.owned())) {
+        for (GroupMember.ReadyPartition ready : member.partitionsToStart()) {
+            TopicPartition partition = ready.owned().partition();
+            if (member.start(ready.owned())) {
                 partitions.startFetching(
                         partition,
-                        beginning.committed().isPresent()
-                                ? new StartPosition.At(beginning.committed().getAsLong())
-                                : StartPosition.of(reset));
+                        ready.committed().isPresent()
+                                ? new StartPosition.At(ready.committed().getAsLong())
+                                : StartPosition.of(autoOffsetReset));
                 activated.add(partition);
             }
         }
@@ -280,10 +281,10 @@ final class ConsumerCoordinator {
      */
     private static void await(CompletableFuture<?> done, Duration timeout) {
         try {
-            awaitOrFail(done, timeout);
+            awaitIgnoringFailure(done, timeout);
         } catch (InterruptedException e) {
             try {
-                awaitOrFail(done, INTERRUPTED_WAIT);
+                awaitIgnoringFailure(done, INTERRUPTED_WAIT);
             } catch (InterruptedException again) {
                 // Stop waiting after a second interrupt.
             }
@@ -291,7 +292,7 @@ final class ConsumerCoordinator {
         }
     }
 
-    private static void awaitOrFail(CompletableFuture<?> done, Duration timeout) throws InterruptedException {
+    private static void awaitIgnoringFailure(CompletableFuture<?> done, Duration timeout) throws InterruptedException {
         try {
             done.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -316,7 +317,7 @@ final class ConsumerCoordinator {
             return;
         }
         lastAutoCommitNanos = now;
-        synchronized (handled) {
+        synchronized (offsetTracker) {
             Map<TopicPartition, Long> offsets = uncommitted();
             if (!offsets.isEmpty()) {
                 committing = true;
@@ -330,8 +331,8 @@ final class ConsumerCoordinator {
     }
 
     private Map<TopicPartition, Long> uncommitted() {
-        Map<TopicPartition, Long> offsets = handled.handled();
-        offsets.entrySet().removeIf(each -> each.getValue().equals(committed.get(each.getKey())));
+        Map<TopicPartition, Long> offsets = offsetTracker.handledOffsets();
+        offsets.entrySet().removeIf(entry -> entry.getValue().equals(committed.get(entry.getKey())));
         return offsets;
     }
 
@@ -364,7 +365,7 @@ final class ConsumerCoordinator {
         String memberId = member.memberId();
         CompletableFuture<Boolean> done = before.handle((earlier, thrown) -> true)
                 .thenCompose(earlier -> timers.nanoTime() - startNanos
-                                > EARLIER_COMMITS_MAX * member.commitTimeout().toNanos()
+                                > QUEUE_WAIT_TIMEOUTS_MAX * member.commitTimeout().toNanos()
                         ? CompletableFuture.failedFuture(commitTimedOut())
                         : member.commit(offsets, memberId, allowRewind, retry))
                 .whenComplete((committed, thrown) -> {
@@ -387,7 +388,7 @@ final class ConsumerCoordinator {
     private MillraceException commitTimedOut() {
         return new MillraceException(
                 ErrorCode.REQUEST_TIMED_OUT,
-                "offsets were not committed: timed out waiting for earlier commits",
+                "The offsets were not committed: timed out waiting for earlier commits",
                 Map.of("group", member.settings().groupId()));
     }
 

@@ -37,12 +37,12 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The implementation of {@link Consumer}. It contains the poll loop, the commit methods and the life cycle.
+ * The implementation of {@link Consumer}. It contains the poll loop, the commit methods and the lifecycle.
  * {@link AssignedPartitions} holds the partitions, {@link WorkerDispatcher} runs {@code forEach}, and
  * {@link ConsumerCoordinator} applies the decisions of the consumer group.
  *
  * <p>Locks are taken in this order: {@link #pollLock}; this object's monitor, which orders changes of the assignment or
- * subscription; the monitor of {@link #handled}.
+ * subscription; the monitor of {@link #offsetTracker}.
  */
 public final class DefaultConsumer implements Consumer {
     /** The longest time that a waiting poll goes without reporting to the group that the application is alive. */
@@ -50,14 +50,14 @@ public final class DefaultConsumer implements Consumer {
 
     private final ConsumerSettings settings;
     private final ClientSettings clientSettings;
-    private final RetryingCaller calls;
+    private final RetryingCaller caller;
     private final Timers timers;
     private final RandomGenerator random;
     private final java.util.function.Consumer<DefaultConsumer> onClose;
     private final Signal signal = new Signal();
-    private final HandledOffsetTracker handled = new HandledOffsetTracker();
+    private final HandledOffsetTracker offsetTracker = new HandledOffsetTracker();
     private final AssignedPartitions assigned;
-    private final @Nullable ConsumerCoordinator group;
+    private final @Nullable ConsumerCoordinator coordinator;
     private final WorkerDispatcher dispatcher;
 
     /** Held by the thread that polls, dispatches, unsubscribes or closes. */
@@ -79,32 +79,32 @@ public final class DefaultConsumer implements Consumer {
     public DefaultConsumer(
             ConsumerSettings settings,
             ClientSettings clientSettings,
-            RetryingCaller calls,
+            RetryingCaller caller,
             Timers timers,
             RandomGenerator random,
             java.util.function.Consumer<DefaultConsumer> onClose) {
         this.settings = settings;
         this.clientSettings = clientSettings;
-        this.calls = calls;
+        this.caller = caller;
         this.timers = timers;
         this.random = random;
         this.onClose = onClose;
-        this.assigned = new AssignedPartitions(handled, this::onSeek);
+        this.assigned = new AssignedPartitions(offsetTracker, this::onSeek);
         GroupSettings groupSettings = settings.group();
-        this.group = groupSettings == null
+        this.coordinator = groupSettings == null
                 ? null
                 : new ConsumerCoordinator(
-                        new GroupMember(groupSettings, clientSettings, calls, timers, random, signal::raise),
+                        new GroupMember(groupSettings, clientSettings, caller, timers, random, signal::raise),
                         settings.autoOffsetReset(),
-                        handled,
+                        offsetTracker,
                         timers,
                         new GroupAssignmentTarget());
-        this.dispatcher = new WorkerDispatcher(assigned, handled, signal, group);
+        this.dispatcher = new WorkerDispatcher(assigned, offsetTracker, signal, coordinator);
     }
 
     @Override
     public List<TopicPartition> partitionsOf(String topic) {
-        int count = Futures.await(calls.metadata().fresh(topic)).leaders().size();
+        int count = Futures.await(caller.metadata().fresh(topic)).leaders().size();
         List<TopicPartition> partitions = new ArrayList<>(count);
         for (int number = 0; number < count; number++) {
             partitions.add(new TopicPartition(topic, number));
@@ -115,21 +115,21 @@ public final class DefaultConsumer implements Consumer {
     @Override
     public synchronized void assign(Collection<TopicPartition> partitions) {
         checkOpen();
-        if (group != null && group.isSubscribed()) {
+        if (coordinator != null && coordinator.isSubscribed()) {
             throw new IllegalStateException(
                     "Cannot assign partitions to a subscribed consumer. Call unsubscribe() first");
         }
         Set<TopicPartition> requested = new LinkedHashSet<>(partitions);
         Set<TopicPartition> dropped = new HashSet<>(assigned.snapshot());
         dropped.removeAll(requested);
-        if (group == null) {
+        if (coordinator == null) {
             dropped.forEach(assigned::remove);
         } else {
-            group.drop(dropped);
+            coordinator.drop(dropped);
         }
         for (TopicPartition partition : requested) {
             assigned.addIfAbsent(
-                    partition, added -> newFeed(added, StartPosition.of(settings.autoOffsetReset()), false));
+                    partition, added -> newFetcher(added, StartPosition.of(settings.autoOffsetReset()), false));
         }
         signal.raise();
     }
@@ -145,14 +145,14 @@ public final class DefaultConsumer implements Consumer {
     }
 
     private void subscribe(TopicSubscription subscription) {
-        ConsumerCoordinator coordinator = requireGroup();
+        ConsumerCoordinator groupCoordinator = requireGroup();
         synchronized (this) {
             checkOpen();
-            if (!coordinator.isSubscribed() && assigned.size() > 0) {
+            if (!groupCoordinator.isSubscribed() && assigned.size() > 0) {
                 throw new IllegalStateException(
                         "Cannot subscribe while partitions are assigned manually. Call assign(List.of()) first");
             }
-            coordinator.subscribe(subscription);
+            groupCoordinator.subscribe(subscription);
         }
     }
 
@@ -168,7 +168,7 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public Optional<String> memberId() {
-        return Optional.ofNullable(group).map(ConsumerCoordinator::memberId).filter(id -> !id.isEmpty());
+        return Optional.ofNullable(coordinator).map(ConsumerCoordinator::memberId).filter(id -> !id.isEmpty());
     }
 
     @Override
@@ -201,12 +201,12 @@ public final class DefaultConsumer implements Consumer {
 
     private void seekAll(TopicPartition[] partitions, StartPosition position) {
         Collection<TopicPartition> selected = partitions.length == 0 ? assignment() : List.of(partitions);
-        assigned.getAll(selected).forEach(feed -> assigned.seek(feed, position));
+        assigned.getAll(selected).forEach(fetcher -> assigned.seek(fetcher, position));
     }
 
     private void onSeek(TopicPartition partition) {
-        if (group != null) {
-            group.onSeek(partition);
+        if (coordinator != null) {
+            coordinator.onSeek(partition);
         }
     }
 
@@ -237,9 +237,9 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public OptionalLong lag(TopicPartition partition) {
-        PartitionFetcher feed = assigned.get(partition);
-        OptionalLong position = feed.position();
-        OffsetRange range = feed.available();
+        PartitionFetcher fetcher = assigned.get(partition);
+        OptionalLong position = fetcher.position();
+        OffsetRange range = fetcher.available();
         return range == null || position.isEmpty()
                 ? OptionalLong.empty()
                 : OptionalLong.of(Math.max(0, range.latest() - position.getAsLong()));
@@ -252,15 +252,15 @@ public final class DefaultConsumer implements Consumer {
         try {
             markLastPollProcessed();
             while (true) {
-                long seen = signal.count(); // Read first, because close() sets its flag and then raises the signal.
+                long signalCount = signal.count(); // Read first, because close() sets its flag and then raises the signal.
                 checkOpen();
-                if (group != null) {
-                    group.onPoll(); // A poll that waits for hours still counts as polling.
-                    group.applyAssignmentChanges();
+                if (coordinator != null) {
+                    coordinator.onPoll(); // A poll that waits for hours still counts as polling.
+                    coordinator.applyAssignmentChanges();
                 }
                 assigned.throwNewFailure();
                 // While suspended, the coordinator may have expired this member and reassigned its partitions.
-                boolean suspended = group != null && group.isSuspended();
+                boolean suspended = coordinator != null && coordinator.isSuspended();
                 List<ConsumerRecord> records = suspended ? List.of() : assigned.take(settings.pollRecordsMax());
                 if (!records.isEmpty()) {
                     lastPolled = new PolledRecords(records);
@@ -269,7 +269,7 @@ public final class DefaultConsumer implements Consumer {
                 throwFailure();
                 // Wake up regularly to report liveness, even if no heartbeat response raises the signal.
                 long now = System.nanoTime();
-                boolean raised = signal.await(seen, now + Math.min(deadlineNanos - now, LIVENESS_INTERVAL_NANOS));
+                boolean raised = signal.await(signalCount, now + Math.min(deadlineNanos - now, LIVENESS_INTERVAL_NANOS));
                 if (signal.takeWakeup() || (!raised && deadlineNanos - System.nanoTime() <= 0)) {
                     return List.of();
                 }
@@ -303,7 +303,7 @@ public final class DefaultConsumer implements Consumer {
         }
     }
 
-    /** An application that asks for more records has finished with the previous ones. */
+    /** Marks the records of the last poll as processed, because the application has requested more. */
     private void markLastPollProcessed() {
         lastPolled = null;
         assigned.markDeliveredAsProcessed();
@@ -313,11 +313,11 @@ public final class DefaultConsumer implements Consumer {
     private void throwFailure() {
         Long sinceNanos = firstPollNanos;
         if (sinceNanos != null) {
-            calls.checkFirstContact(sinceNanos);
+            caller.checkFirstContact(sinceNanos);
         }
-        MillraceException groupFailure = group == null ? null : group.failure();
-        if (group != null && groupFailure != null) {
-            group.markFailureReported();
+        MillraceException groupFailure = coordinator == null ? null : coordinator.failure();
+        if (coordinator != null && groupFailure != null) {
+            coordinator.markFailureReported();
             throw ClientErrors.withCallerStack(groupFailure);
         }
         assigned.throwFailure();
@@ -326,7 +326,7 @@ public final class DefaultConsumer implements Consumer {
     @Override
     public void commitSync() {
         CompletableFuture<Boolean> committed;
-        synchronized (handled) {
+        synchronized (offsetTracker) {
             committed = requireGroup().commit(progress());
         }
         Futures.await(committed);
@@ -341,19 +341,19 @@ public final class DefaultConsumer implements Consumer {
     public void commitSync(ConsumerRecord record) {
         boolean calledByHandler = dispatcher.isWorkerThread();
         CompletableFuture<Boolean> committed;
-        synchronized (handled) {
-            if (calledByHandler && !handled.isInProgress(record)) {
+        synchronized (offsetTracker) {
+            if (calledByHandler && !offsetTracker.isInProgress(record)) {
                 return; // The partition was repositioned or removed after this record was dispatched.
             }
             committed = requireGroup()
-                    .commit(Map.of(record.topicPartition(), new OffsetAndMetadata(handled.committableOffset(record))));
+                    .commit(Map.of(record.topicPartition(), new OffsetAndMetadata(offsetTracker.committableOffset(record))));
         }
         Futures.await(committed);
     }
 
     @Override
     public void commitAsync(CommitCallback callback) {
-        synchronized (handled) {
+        synchronized (offsetTracker) {
             commitAsync(progress(), callback);
         }
     }
@@ -366,7 +366,7 @@ public final class DefaultConsumer implements Consumer {
                 .commit(copy)
                 .whenCompleteAsync(
                         (done, thrown) -> callback.onComplete(copy, thrown == null ? null : Futures.unwrap(thrown)),
-                        calls.executor());
+                        caller.executor());
     }
 
     @Override
@@ -378,7 +378,7 @@ public final class DefaultConsumer implements Consumer {
         if (!dispatcher.isRunning()) {
             assigned.markDeliveredAsProcessed();
         }
-        return HandledOffsetTracker.withoutMetadata(handled.handled());
+        return HandledOffsetTracker.withoutMetadata(offsetTracker.handledOffsets());
     }
 
     @Override
@@ -412,24 +412,24 @@ public final class DefaultConsumer implements Consumer {
 
     /** Makes the final automatic commit and leaves the group. The caller holds {@link #pollLock}. */
     private void leaveGroup() {
-        if (group == null) {
+        if (coordinator == null) {
             return;
         }
         PolledRecords last = lastPolled;
-        if (last != null && group.isAutoCommitEnabled()) {
-            synchronized (handled) {
+        if (last != null && coordinator.isAutoCommitEnabled()) {
+            synchronized (offsetTracker) {
                 markLastPollProcessed();
-                last.firstUnhandled().forEach(handled::rewindTo);
+                last.firstUnhandled().forEach(offsetTracker::rewindTo);
             }
         }
-        group.leave(assignment());
+        coordinator.leave(assignment());
     }
 
     private ConsumerCoordinator requireGroup() {
-        if (group == null) {
+        if (coordinator == null) {
             throw new IllegalStateException("This consumer has no group. Set one with ConsumerSettings.withGroup()");
         }
-        return group;
+        return coordinator;
     }
 
     private void checkOpen() {
@@ -438,11 +438,11 @@ public final class DefaultConsumer implements Consumer {
         }
     }
 
-    private PartitionFetcher newFeed(TopicPartition partition, StartPosition start, boolean assignedByGroup) {
+    private PartitionFetcher newFetcher(TopicPartition partition, StartPosition start, boolean assignedByGroup) {
         return new PartitionFetcher(
                 start,
                 settings,
-                new DefaultPartitionReader(partition, clientSettings, calls),
+                new DefaultPartitionReader(partition, clientSettings, caller),
                 clientSettings.retryPolicy(),
                 timers,
                 random,
@@ -454,8 +454,8 @@ public final class DefaultConsumer implements Consumer {
 
                     @Override
                     public void onLogTruncated(long offset) {
-                        if (group != null) {
-                            group.onLogTruncated(partition, offset);
+                        if (coordinator != null) {
+                            coordinator.onLogTruncated(partition, offset);
                         }
                     }
 
@@ -475,7 +475,7 @@ public final class DefaultConsumer implements Consumer {
     private final class GroupAssignmentTarget implements ConsumerCoordinator.Partitions {
         @Override
         public void startFetching(TopicPartition partition, StartPosition start) {
-            assigned.put(newFeed(partition, start, true));
+            assigned.put(newFetcher(partition, start, true));
         }
 
         @Override

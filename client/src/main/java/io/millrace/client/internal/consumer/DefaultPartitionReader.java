@@ -27,12 +27,12 @@ import java.util.concurrent.CompletableFuture;
 public final class DefaultPartitionReader implements PartitionReader {
     private final TopicPartition partition;
     private final ClientSettings settings;
-    private final RetryingCaller calls;
+    private final RetryingCaller caller;
 
-    public DefaultPartitionReader(TopicPartition partition, ClientSettings settings, RetryingCaller calls) {
+    public DefaultPartitionReader(TopicPartition partition, ClientSettings settings, RetryingCaller caller) {
         this.partition = partition;
         this.settings = settings;
-        this.calls = calls;
+        this.caller = caller;
     }
 
     @Override
@@ -59,8 +59,8 @@ public final class DefaultPartitionReader implements PartitionReader {
                 ListOffsetsRequest.newBuilder().setTopic(partition.topic()).setPartition(partition.partition());
         timestampMillis.ifPresent(request::setTimestampMillis);
         return call(
-                (connections, address, message, limit) ->
-                        connections.call(address, MessageServiceGrpc.getListOffsetsMethod(), message, limit),
+                (connections, address, message, timeout) ->
+                        connections.call(address, MessageServiceGrpc.getListOffsetsMethod(), message, timeout),
                 request.build(),
                 leader(),
                 Duration.ZERO);
@@ -69,7 +69,7 @@ public final class DefaultPartitionReader implements PartitionReader {
     @Override
     public CompletableFuture<FetchedRecords> fetch(long offset, FetchOptions options) {
         return fetchEncoded(offset, options)
-                .whenCompleteAsync((response, failure) -> {}, calls.executor()) // Leave the I/O thread.
+                .whenCompleteAsync((response, failure) -> {}, caller.executor()) // Leave the I/O thread.
                 .thenApply(response -> decode(offset, response));
     }
 
@@ -96,12 +96,12 @@ public final class DefaultPartitionReader implements PartitionReader {
         return new RetryingCaller.Route.Leader(partition.topic(), partition.partition());
     }
 
-    private <Q, S> CompletableFuture<S> call(
-            RetryingCaller.Exchange<Q, S> exchange, Q request, RetryingCaller.Route route, Duration serverWait) {
+    private <ReqT, RespT> CompletableFuture<RespT> call(
+            RetryingCaller.Exchange<ReqT, RespT> exchange, ReqT request, RetryingCaller.Route route, Duration serverWait) {
         // Load the metadata first, so that even the first request goes to the right broker.
-        return calls.metadata()
+        return caller.metadata()
                 .topic(partition.topic())
-                .thenCompose(topic -> calls.call(new RetryingCaller.Request<>(
+                .thenCompose(topic -> caller.call(new RetryingCaller.Request<>(
                         exchange,
                         request,
                         route,

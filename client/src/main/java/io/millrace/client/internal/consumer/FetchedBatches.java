@@ -76,11 +76,11 @@ final class FetchedBatches {
     @Nullable RecordCursor next() {
         try {
             while (true) {
-                RecordCursor open = records;
-                while (open != null && open.next()) {
-                    if (open.offset() >= fromOffset) {
-                        nextOffset = open.offset() + 1;
-                        return open;
+                RecordCursor cursor = records;
+                while (cursor != null && cursor.next()) {
+                    if (cursor.offset() >= fromOffset) {
+                        nextOffset = cursor.offset() + 1;
+                        return cursor;
                     }
                 }
                 records = null;

@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  * {@code groups.proto}.
  *
  * <p>Responses arrive on the client's threads and only change the state here. The polling thread picks up the changes
- * through {@link ConsumerCoordinator}, so no application code runs on another thread. All mutable state is guarded by this
- * object's monitor. A response is ignored if the membership that sent its request has ended.
+ * through {@link ConsumerCoordinator}, so no application code runs on another thread. All mutable state is guarded by
+ * this object's monitor. A response is ignored if the membership that sent its request has ended.
  */
 final class GroupMember {
     /**
@@ -51,7 +51,7 @@ final class GroupMember {
     private final Timers timers;
     private final RandomGenerator random;
 
-    /** Signals that the polling thread has something to pick up. Called without the lock. */
+    /** Notifies the polling thread of a state change. Called without the lock. */
     private final Runnable onChange;
 
     private final SubscriptionTracker subscriptions = new SubscriptionTracker();
@@ -84,13 +84,13 @@ final class GroupMember {
     GroupMember(
             GroupSettings settings,
             ClientSettings clientSettings,
-            RetryingCaller calls,
+            RetryingCaller caller,
             Timers timers,
             RandomGenerator random,
             Runnable onChange) {
         this.settings = settings;
         this.clientSettings = clientSettings;
-        this.requests = new GroupRequests(settings, clientSettings, calls, timers, random);
+        this.requests = new GroupRequests(settings, clientSettings, caller, timers, random);
         this.timers = timers;
         this.random = random;
         this.onChange = onChange;
@@ -290,7 +290,7 @@ final class GroupMember {
         long sequence;
         HeartbeatRequest request;
         Duration longPoll;
-        Duration grace;
+        Duration gracePeriod;
         synchronized (this) {
             member = membership;
             subscription = subscriptions.current();
@@ -307,13 +307,13 @@ final class GroupMember {
             longPoll = withSubscription ? Duration.ZERO : session.longPollTime(sentNanos);
             request = requests.newHeartbeat(member, withSubscription ? subscription : null, longPoll);
             boolean joining = member.epoch() == 0;
-            grace = session.gracePeriod(joining);
+            gracePeriod = session.gracePeriod(joining);
             if (joining) {
                 pendingJoins = CompletableFuture.allOf(pendingJoins, finished);
             }
         }
         Futures.onComplete(
-                requests.heartbeat(request, longPoll, grace)
+                requests.heartbeat(request, longPoll, gracePeriod)
                         .whenComplete((response, thrown) -> finished.complete(true)),
                 response -> onHeartbeatResponse(
                         sequence, member, request.hasSubscription() ? subscription : null, response, sentNanos),
@@ -415,8 +415,8 @@ final class GroupMember {
     }
 
     /**
-     * The offsets are valid only in the epoch of their request. Since then, a partition may have gone to another
-     * member, which committed further, and come back.
+     * Stores fetched start offsets, unless the epoch has changed since the request. In between, another member may have
+     * owned a partition and committed a later offset.
      */
     private void onStartOffsets(GroupMembership member, long epoch, Map<TopicIdPartition, OptionalLong> offsets) {
         synchronized (this) {

@@ -27,7 +27,7 @@ final class GroupMembership {
     /** The revoking partitions that the application has finished with. Only their final commits are outstanding. */
     private final Set<TopicIdPartition> revoked = new HashSet<>();
 
-    /** @param memberId a unique id that is used for this membership only */
+    /** Creates a membership. The id must be unique, and must not be reused for a later membership. */
     GroupMembership(String memberId) {
         this.memberId = memberId;
     }
@@ -68,7 +68,7 @@ final class GroupMembership {
     }
 
     /**
-     * Returns the partitions that the application must give up. A partition that is reassigned to this member in the
+     * Returns the partitions that the application must release. A partition that is reassigned to this member in the
      * meantime is still revoked, and then activated again.
      */
     Set<TopicIdPartition> toRevoke() {

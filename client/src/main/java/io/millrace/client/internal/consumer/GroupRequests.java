@@ -45,10 +45,10 @@ import org.jspecify.annotations.Nullable;
  * and decodes the responses. It holds no membership state and is thread-safe.
  */
 final class GroupRequests {
-    /** The most bytes of offsets in one commit request. Brokers accept 1 MiB. */
+    /** The maximum size of the offsets in one commit request. Brokers accept 1 MiB. */
     private static final int COMMIT_BYTES_MAX = 512 * 1024;
 
-    /** The most partitions in one commit request. */
+    /** The maximum number of partitions in one commit request. */
     private static final int COMMIT_PARTITIONS_MAX = 2_000;
 
     /**
@@ -63,19 +63,19 @@ final class GroupRequests {
 
     private final GroupSettings settings;
     private final ClientSettings clientSettings;
-    private final RetryingCaller calls;
+    private final RetryingCaller caller;
     private final Timers timers;
     private final RandomGenerator random;
 
     GroupRequests(
             GroupSettings settings,
             ClientSettings clientSettings,
-            RetryingCaller calls,
+            RetryingCaller caller,
             Timers timers,
             RandomGenerator random) {
         this.settings = settings;
         this.clientSettings = clientSettings;
-        this.calls = calls;
+        this.caller = caller;
         this.timers = timers;
         this.random = random;
     }
@@ -107,14 +107,14 @@ final class GroupRequests {
     }
 
     /**
-     * Sends a heartbeat. A retry asks for an immediate response, because the session has been running down meanwhile.
+     * Sends a heartbeat. A retry asks for an immediate response, because the session is closer to expiry by then.
      *
      * @param longPoll how long the coordinator may delay the response
-     * @param grace how much longer one attempt waits
+     * @param gracePeriod how much longer one attempt waits
      */
-    CompletableFuture<HeartbeatResponse> heartbeat(HeartbeatRequest request, Duration longPoll, Duration grace) {
+    CompletableFuture<HeartbeatResponse> heartbeat(HeartbeatRequest request, Duration longPoll, Duration gracePeriod) {
         AtomicBoolean isRetry = new AtomicBoolean();
-        return calls.call(new RetryingCaller.Request<HeartbeatRequest, HeartbeatResponse>(
+        return caller.call(new RetryingCaller.Request<HeartbeatRequest, HeartbeatResponse>(
                         (connections, address, message, timeout) -> connections.call(
                                 address,
                                 GroupServiceGrpc.getHeartbeatMethod(),
@@ -127,7 +127,7 @@ final class GroupRequests {
                         request,
                         RetryingCaller.Route.AnyBroker.ANY,
                         true,
-                        longPoll.plus(grace),
+                        longPoll.plus(gracePeriod),
                         longPoll.plus(clientSettings.timeout())))
                 .thenApply(Reply::message);
     }
@@ -185,7 +185,7 @@ final class GroupRequests {
     }
 
     /**
-     * Commits offsets, in several requests if they are too many for one.
+     * Commits offsets, in several requests if they do not fit into one.
      *
      * @param allowRewind whether an offset below the committed one takes effect
      * @param retry whether to retry, for the client's timeout, while a partition has no leader
@@ -235,7 +235,8 @@ final class GroupRequests {
     }
 
     /**
-     * A partition without a leader cannot validate its offset. Repeating the whole request is harmless for the others.
+     * Sends a commit, and retries while a partition has no leader to validate its offset. Repeating the whole request
+     * is harmless for the other partitions.
      */
     private CompletableFuture<Boolean> sendCommit(CommitOffsetsRequest request, long deadlineNanos, int attempt) {
         return call(GroupServiceGrpc.getCommitOffsetsMethod(), request).thenCompose(response -> {
@@ -277,8 +278,8 @@ final class GroupRequests {
     }
 
     /** All group requests are idempotent, so they are retried like reads. */
-    private <Q, S> CompletableFuture<S> call(MethodDescriptor<Q, S> method, Q request) {
-        return calls.read(method, request);
+    private <ReqT, RespT> CompletableFuture<RespT> call(MethodDescriptor<ReqT, RespT> method, ReqT request) {
+        return caller.read(method, request);
     }
 
     private static TopicPartition partitionOf(CommittedOffset offset) {

@@ -128,11 +128,11 @@ final class HandledOffsetTracker {
         if (progress == null) {
             return record.offset() + 1;
         }
-        boolean isOpen = progress.contains(record);
-        if (isOpen) {
+        boolean isInProgress = progress.contains(record);
+        if (isInProgress) {
             progress.reported.add(record.offset());
         }
-        long end = isOpen ? progress.next : record.offset() + 1;
+        long end = isInProgress ? progress.next : record.offset() + 1;
         return progress.inProgress.keySet().stream()
                 .filter(offset -> offset < end && !progress.reported.contains(offset))
                 .findFirst()
@@ -188,7 +188,7 @@ final class HandledOffsetTracker {
     }
 
     /** Returns, for each partition, the offset before which every record is handled. */
-    synchronized Map<TopicPartition, Long> handled() {
+    synchronized Map<TopicPartition, Long> handledOffsets() {
         Map<TopicPartition, Long> handled = new HashMap<>();
         partitions.forEach((partition, progress) -> {
             if (progress.handled() != Progress.UNKNOWN) {

@@ -82,7 +82,7 @@ final class PartitionFetcher {
     private @Nullable MillraceException reportedFailure;
     private boolean paused;
     private boolean closed;
-    /** Whether a request is in flight or a back-off is running. */
+    /** Whether a request is in flight or a backoff is running. */
     private boolean busy;
     /** Incremented by every seek. Responses to requests of an earlier generation are ignored. */
     private long generation;
@@ -111,8 +111,7 @@ final class PartitionFetcher {
         return partition;
     }
 
-    // ------------------------------------------------------------------------------------------------ application
-    // calls
+    // ----------------------------------------------------------------------------------------------- application calls
 
     void seek(StartPosition to) {
         synchronized (this) {
@@ -240,9 +239,9 @@ final class PartitionFetcher {
 
     /** Sends the next request if the buffer has space. */
     void maybeFetch() {
-        Runnable step = nextRequest();
-        if (step != null) {
-            step.run();
+        Runnable request = nextRequest();
+        if (request != null) {
+            request.run();
         }
     }
 
@@ -301,12 +300,12 @@ final class PartitionFetcher {
     }
 
     private void onPositionResolved(long requestGeneration, long offset, OffsetRange range) {
-        long before;
+        long previousPosition;
         synchronized (this) {
             if (requestGeneration != generation) {
                 return;
             }
-            before = position;
+            previousPosition = position;
             busy = false;
             consecutiveFailures = 0;
             start = null;
@@ -314,8 +313,8 @@ final class PartitionFetcher {
             fetchOffset = offset;
             available = range;
         }
-        if (offset < before) {
-            owner.onLogTruncated(before);
+        if (offset < previousPosition) {
+            owner.onLogTruncated(previousPosition);
         }
         maybeFetch();
         owner.onChange();
@@ -356,10 +355,10 @@ final class PartitionFetcher {
         }
         // Claim the next fetch before waking the polling thread, and send it afterwards. That thread then gets its
         // records first and does not have to send the fetch itself.
-        Runnable step = nextRequest();
+        Runnable request = nextRequest();
         owner.onChange();
-        if (step != null) {
-            step.run();
+        if (request != null) {
+            request.run();
         }
     }
 
@@ -375,34 +374,34 @@ final class PartitionFetcher {
     }
 
     private void onError(long requestGeneration, MillraceException error) {
-        Duration pause;
+        Duration backoff;
         synchronized (this) {
             if (requestGeneration != generation) {
                 return;
             }
-            boolean resets = error.errorCode() == ErrorCode.OFFSET_OUT_OF_RANGE
+            boolean shouldReset = error.errorCode() == ErrorCode.OFFSET_OUT_OF_RANGE
                     && settings.autoOffsetReset() != OffsetResetStrategy.NONE;
-            if (resets && buffered.isEmpty()) {
+            if (shouldReset && buffered.isEmpty()) {
                 busy = false;
                 topicId = 0;
                 start = StartPosition.of(settings.autoOffsetReset());
-                pause = Duration.ZERO;
-            } else if (resets // return the buffered records first
+                backoff = Duration.ZERO;
+            } else if (shouldReset // return the buffered records first
                     || error.isRetriable()
                     || (owner.isAssignedByGroup() && RetryRules.mayBeStaleMetadata(error))) {
                 consecutiveFailures++;
-                pause = retryPolicy.backoff(consecutiveFailures, random);
+                backoff = retryPolicy.backoff(consecutiveFailures, random);
             } else {
                 busy = false;
                 failure = error;
-                pause = Duration.ZERO;
+                backoff = Duration.ZERO;
             }
         }
-        if (pause.isZero()) {
+        if (backoff.isZero()) {
             maybeFetch();
             owner.onChange();
         } else {
-            timers.schedule(pause, () -> onBackoffElapsed(requestGeneration));
+            timers.schedule(backoff, () -> onBackoffElapsed(requestGeneration));
         }
     }
 

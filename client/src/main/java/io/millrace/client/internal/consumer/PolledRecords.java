@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 
 /**
  * The list that a poll returns. It tracks how far the application has iterated, so that a consumer that is closed
- * mid-loop does not commit the remaining records (decision 034). When in doubt it counts records as unhandled, and they
+ * mid-loop does not commit the remaining records. When in doubt it counts records as unhandled, and they
  * are delivered again.
  */
 final class PolledRecords extends AbstractList<ConsumerRecord> {

@@ -8,14 +8,14 @@ import java.util.List;
 
 /**
  * A group member's two deadlines, the session timeout and the maximum poll interval, and the heartbeat timing that
- * follows from them. Times are parameters. Guarded by the monitor of {@link GroupMember}.
+ * follows from them. The caller supplies the current time. Guarded by the monitor of {@link GroupMember}.
  */
 final class SessionClock {
     /** Applies until the coordinator reports its own interval. */
     private static final Duration INITIAL_HEARTBEAT_INTERVAL = Duration.ofSeconds(3);
 
     /**
-     * An overdue response is awaited for the session timeout divided by this. That leaves time to try other brokers.
+     * The grace period is the session timeout divided by this value, which leaves time to try other brokers.
      */
     private static final int GRACE_DIVISOR = 6;
 

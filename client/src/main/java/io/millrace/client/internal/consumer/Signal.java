@@ -27,15 +27,15 @@ final class Signal {
     }
 
     /**
-     * Waits until the signal has been raised more than {@code seen} times.
+     * Waits until the signal has been raised more than {@code lastCount} times.
      *
      * @return false if the deadline passed or {@link #wakeup} was called instead; {@link #takeWakeup} distinguishes the
      *     two
      * @throws MillraceException INTERRUPTED if the thread is interrupted
      */
-    synchronized boolean await(long seen, long deadlineNanos) {
+    synchronized boolean await(long lastCount, long deadlineNanos) {
         try {
-            while (count == seen && !woken) {
+            while (count == lastCount && !woken) {
                 long remainingNanos = deadlineNanos - System.nanoTime();
                 if (remainingNanos <= 0) {
                     return false;
@@ -46,7 +46,7 @@ final class Signal {
             Thread.currentThread().interrupt();
             throw new MillraceException(ErrorCode.INTERRUPTED, "interrupted while waiting for records", Map.of());
         }
-        return count != seen;
+        return count != lastCount;
     }
 
     /** Returns whether a wakeup is pending, and clears it. */

@@ -19,8 +19,8 @@ sealed interface StartPosition {
     /** No position. The application gets an error. */
     record None() implements StartPosition {}
 
-    static StartPosition of(OffsetResetStrategy policy) {
-        return switch (policy) {
+    static StartPosition of(OffsetResetStrategy strategy) {
+        return switch (strategy) {
             case EARLIEST -> new Earliest();
             case LATEST -> new Latest();
             case NONE -> new None();

@@ -5,7 +5,7 @@ import io.millrace.client.common.MillraceException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A group member's subscription, and how much of it the coordinator knows. If the coordinator rejects a change, the
+ * A group member's subscription, and whether the coordinator has accepted it. If the coordinator rejects a change, the
  * last accepted subscription is restored. Guarded by the monitor of {@link GroupMember}.
  */
 final class SubscriptionTracker {
@@ -48,8 +48,8 @@ final class SubscriptionTracker {
     boolean includeInHeartbeat(long memberEpoch) {
         boolean joining = memberEpoch == 0;
         boolean include = joining || needsSending;
-        // Send it once more after joining. Of the heartbeats before the first response, the coordinator may apply only
-        // the first.
+        // Send it once more after joining. If several heartbeats precede the first response, the coordinator may
+        // apply only the first of them.
         needsSending = joining;
         return include;
     }

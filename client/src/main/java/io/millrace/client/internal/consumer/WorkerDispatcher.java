@@ -18,26 +18,26 @@ final class WorkerDispatcher {
     /** The longest wait between two iterations. No signal is raised when the member leaves the group by itself. */
     private static final long CHECK_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** The most records of one partition that are dispatched before the next partition is served. */
+    /** The maximum number of records of one partition that are dispatched before the next partition is served. */
     private static final int RECORDS_PER_ROUND_MAX = 1_000;
 
     private final AssignedPartitions partitions;
-    private final HandledOffsetTracker handled;
+    private final HandledOffsetTracker offsetTracker;
     private final Signal signal;
-    private final @Nullable ConsumerCoordinator group;
+    private final @Nullable ConsumerCoordinator coordinator;
 
     /** Null unless {@link #run} is in progress. */
     private volatile @Nullable WorkerPool activeWorkers;
 
     WorkerDispatcher(
             AssignedPartitions partitions,
-            HandledOffsetTracker handled,
+            HandledOffsetTracker offsetTracker,
             Signal signal,
-            @Nullable ConsumerCoordinator group) {
+            @Nullable ConsumerCoordinator coordinator) {
         this.partitions = partitions;
-        this.handled = handled;
+        this.offsetTracker = offsetTracker;
         this.signal = signal;
-        this.group = group;
+        this.coordinator = coordinator;
     }
 
     boolean isRunning() {
@@ -75,14 +75,14 @@ final class WorkerDispatcher {
 
     private void dispatch(WorkerPool workers, BooleanSupplier isClosed, Runnable throwFailure) {
         long lastProcessedCount = -1;
-        for (long seen = signal.count(); !isClosed.getAsBoolean(); seen = signal.count()) {
-            if (group != null) {
+        for (long signalCount = signal.count(); !isClosed.getAsBoolean(); signalCount = signal.count()) {
+            if (coordinator != null) {
                 // Stuck workers count as an application that does not poll.
-                if (!workers.isHandling() || handled.completedCount() != lastProcessedCount) {
-                    lastProcessedCount = handled.completedCount();
-                    group.onPoll();
+                if (!workers.isHandling() || offsetTracker.completedCount() != lastProcessedCount) {
+                    lastProcessedCount = offsetTracker.completedCount();
+                    coordinator.onPoll();
                 }
-                group.applyAssignmentChanges();
+                coordinator.applyAssignmentChanges();
             }
             boolean dispatchedAny = !isDeliverySuspended() && dispatchRound(workers);
             WorkerPool.WorkerFailure failed = workers.failure();
@@ -91,10 +91,10 @@ final class WorkerDispatcher {
             }
             if (!dispatchedAny) {
                 throwFailure.run();
-                long waitNanos = group == null
+                long waitNanos = coordinator == null
                         ? CHECK_INTERVAL_NANOS
-                        : Math.min(group.autoCommitIntervalNanos(), CHECK_INTERVAL_NANOS);
-                signal.await(seen, System.nanoTime() + waitNanos);
+                        : Math.min(coordinator.autoCommitIntervalNanos(), CHECK_INTERVAL_NANOS);
+                signal.await(signalCount, System.nanoTime() + waitNanos);
             }
             if (signal.takeWakeup()) {
                 return;
@@ -105,8 +105,8 @@ final class WorkerDispatcher {
     /** Returns whether any record was dispatched. */
     private boolean dispatchRound(WorkerPool workers) {
         boolean dispatchedAny = false;
-        for (PartitionFetcher feed : partitions.nextRound()) {
-            for (int i = 0; i < RECORDS_PER_ROUND_MAX && partitions.offerNext(feed, workers); i++) {
+        for (PartitionFetcher fetcher : partitions.nextRound()) {
+            for (int i = 0; i < RECORDS_PER_ROUND_MAX && partitions.offerNext(fetcher, workers); i++) {
                 dispatchedAny = true;
             }
         }
@@ -115,11 +115,11 @@ final class WorkerDispatcher {
 
     /** Returns whether the coordinator may have expired this member and reassigned its partitions. */
     private boolean isDeliverySuspended() {
-        return group != null && group.isSuspended();
+        return coordinator != null && coordinator.isSuspended();
     }
 
     private void onProcessed(ConsumerRecord record) {
-        if (handled.complete(record)) {
+        if (offsetTracker.complete(record)) {
             signal.raise();
         }
     }
@@ -129,7 +129,7 @@ final class WorkerDispatcher {
                 ? Map.of()
                 : Map.of(
                         "topic", record.topic(),
-                        "partition", Integer.toString(record.topicPartition().partition()),
+                        "partition", Integer.toString(record.partition()),
                         "offset", Long.toString(record.offset()));
         String location = record == null ? "" : " at offset " + record.offset() + " of " + record.topicPartition();
         return new MillraceException(
@@ -150,7 +150,7 @@ final class WorkerDispatcher {
 
         @Override
         public boolean owns(ConsumerRecord record) {
-            return handled.shouldHandle(record);
+            return offsetTracker.shouldHandle(record);
         }
     }
 }

@@ -42,7 +42,7 @@ final class WorkerPool implements AutoCloseable {
     private final List<BlockingQueue<ConsumerRecord>> queues = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
     private final AtomicReference<@Nullable WorkerFailure> failure = new AtomicReference<>();
-    private final AtomicInteger handling = new AtomicInteger();
+    private final AtomicInteger activeHandlers = new AtomicInteger();
     private volatile boolean closing;
     /** Whether a record was rejected because its queue was full. */
     private volatile boolean queueWasFull;
@@ -113,7 +113,7 @@ final class WorkerPool implements AutoCloseable {
 
     /** Returns whether any worker is inside the handler, which may hang. */
     boolean isHandling() {
-        return handling.get() > 0;
+        return activeHandlers.get() > 0;
     }
 
     boolean isWorkerThread(Thread thread) {
@@ -156,11 +156,11 @@ final class WorkerPool implements AutoCloseable {
     }
 
     private void handle(ConsumerRecord record) throws Exception {
-        handling.incrementAndGet();
+        activeHandlers.incrementAndGet();
         try {
             handler.handle(record);
         } finally {
-            handling.decrementAndGet();
+            activeHandlers.decrementAndGet();
         }
     }
 

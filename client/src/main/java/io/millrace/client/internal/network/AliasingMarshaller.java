@@ -20,7 +20,7 @@ final class AliasingMarshaller<T extends MessageLite> implements MethodDescripto
     private final MethodDescriptor.Marshaller<T> delegate;
     private final Parser<T> parser;
 
-    /** @param delegate the default marshaller for the same message type, used for serialization */
+    /** Creates a marshaller that serializes with {@code delegate}, the default marshaller for the message type. */
     AliasingMarshaller(MethodDescriptor.Marshaller<T> delegate, Parser<T> parser) {
         this.delegate = delegate;
         this.parser = parser;

@@ -6,17 +6,17 @@ import io.millrace.client.common.MillraceException;
 public final class ClientErrors {
     private ClientErrors() {}
 
-    /** Returns the error as the result of several attempts, any of which may have had an unknown outcome. */
+    /** Returns a copy of the last attempt's error. Its outcome is unknown if that of any attempt was. */
     public static MillraceException afterAttempts(MillraceException last, String message, boolean anyOutcomeUnknown) {
         return copy(last, message, last.isOutcomeUnknown() || anyOutcomeUnknown);
     }
 
-    /** Returns the error for a request that it prevented from being sent, and whose outcome is therefore known. */
+    /** Returns a copy of the error for a request that was never sent, and was therefore definitely not applied. */
     public static MillraceException notSent(MillraceException error) {
         return copy(error, String.valueOf(error.getMessage()), false);
     }
 
-    /** Returns the error with the stack trace of the current thread, which waited for it. */
+    /** Returns a copy of an asynchronous error with the calling thread's stack trace. */
     public static MillraceException withCallerStack(MillraceException error) {
         return copy(error, String.valueOf(error.getMessage()), error.isOutcomeUnknown());
     }

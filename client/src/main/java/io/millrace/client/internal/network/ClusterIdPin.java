@@ -28,16 +28,16 @@ public final class ClusterIdPin implements ClientInterceptor {
     /** Empty until a broker has responded. */
     private final AtomicReference<String> pinned;
 
-    /** @param expected the cluster id to require from the start; empty accepts the first one */
+    /** Creates a pin for the given cluster id or, if that is empty, for the first cluster that responds. */
     public ClusterIdPin(String expected) {
         this.pinned = new AtomicReference<>(expected);
     }
 
     @Override
-    public <Q, S> ClientCall<Q, S> interceptCall(MethodDescriptor<Q, S> method, CallOptions options, Channel next) {
+    public <ReqT, RespT> ClientCall<ReqT, RespT> interceptCall(MethodDescriptor<ReqT, RespT> method, CallOptions options, Channel next) {
         return new SimpleForwardingClientCall<>(next.newCall(method, options)) {
             @Override
-            public void start(Listener<S> listener, Metadata headers) {
+            public void start(Listener<RespT> listener, Metadata headers) {
                 String id = Objects.requireNonNull(pinned.get());
                 if (id.isEmpty()) {
                     super.start(new PinningListener<>(listener, delegate()), headers);
@@ -53,11 +53,11 @@ public final class ClusterIdPin implements ClientInterceptor {
      * The listener of a call that started before an id was pinned. Two such calls can reach different clusters. The
      * later response is then discarded, so that the client never learns another cluster's brokers.
      */
-    private final class PinningListener<S> extends SimpleForwardingClientCallListener<S> {
-        private final ClientCall<?, S> call;
+    private final class PinningListener<RespT> extends SimpleForwardingClientCallListener<RespT> {
+        private final ClientCall<?, RespT> call;
         private @Nullable MillraceException mismatch;
 
-        PinningListener(ClientCall.Listener<S> listener, ClientCall<?, S> call) {
+        PinningListener(ClientCall.Listener<RespT> listener, ClientCall<?, RespT> call) {
             super(listener);
             this.call = call;
         }
@@ -73,7 +73,7 @@ public final class ClusterIdPin implements ClientInterceptor {
         }
 
         @Override
-        public void onMessage(S message) {
+        public void onMessage(RespT message) {
             if (mismatch == null) {
                 super.onMessage(message);
             }

@@ -106,9 +106,9 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
         List<@Nullable Leader> leaders = new ArrayList<>();
         TopicView old = topics.get(topic.getName());
         for (Partition partition : topic.getPartitionsList()) {
-            Leader known = old != null && old.id() == topic.getId() ? leader(topic.getName(), leaders.size()) : null;
-            if (known != null && known.term() > partition.getLeaderTerm()) {
-                leaders.add(known);
+            Leader cachedLeader = old != null && old.id() == topic.getId() ? leader(topic.getName(), leaders.size()) : null;
+            if (cachedLeader != null && cachedLeader.term() > partition.getLeaderTerm()) {
+                leaders.add(cachedLeader);
             } else {
                 leaders.add(
                         partition.hasLeader() ? new Leader(partition.getLeader(), partition.getLeaderTerm()) : null);
@@ -144,9 +144,9 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
         if (topic == null || partition >= topic.leaders().size()) {
             return this;
         }
-        Leader known = leader(name, partition);
+        Leader cachedLeader = leader(name, partition);
         List<@Nullable Leader> leaders = new ArrayList<>(topic.leaders());
-        leaders.set(partition, brokerId == null ? null : new Leader(brokerId, known == null ? 0 : known.term()));
+        leaders.set(partition, brokerId == null ? null : new Leader(brokerId, cachedLeader == null ? 0 : cachedLeader.term()));
         return with(
                 name,
                 new TopicView(topic.id(), topic.compression(), leaders, topic.replicas(), topic.updatedAtNanos()));

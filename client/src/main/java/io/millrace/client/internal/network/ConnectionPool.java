@@ -30,14 +30,14 @@ import org.jspecify.annotations.Nullable;
  * The client's connections, one per broker. A connection is opened on first use and shared by all calls. The pool also
  * tracks which brokers failed recently.
  *
- * <p>gRPC reconnects automatically, but with a back-off of up to two minutes. The pool resets that back-off for every
+ * <p>gRPC reconnects automatically, but with a backoff of up to two minutes. The pool resets that backoff for every
  * call to a failed broker, so that a restarted broker is used immediately.
  */
 public final class ConnectionPool implements AutoCloseable {
     /** How long after a failure a broker is used only as a last resort. */
     private static final long AVOID_AFTER_FAILURE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    private final Function<HostPort, ManagedChannel> channels;
+    private final Function<HostPort, ManagedChannel> channelFactory;
     private final Executor executor;
     private final Timers timers;
     private final TransportFactory transports;
@@ -49,13 +49,13 @@ public final class ConnectionPool implements AutoCloseable {
     /**
      * Creates an empty pool.
      *
-     * @param channels opens a channel to an address without blocking
+     * @param channelFactory opens a channel to an address without blocking
      * @param executor runs response callbacks, which may block
      * @param firstIndex an arbitrary starting point for the round-robin choice among brokers
      */
     public ConnectionPool(
-            Function<HostPort, ManagedChannel> channels, Executor executor, Timers timers, int firstIndex) {
-        this.channels = channels;
+            Function<HostPort, ManagedChannel> channelFactory, Executor executor, Timers timers, int firstIndex) {
+        this.channelFactory = channelFactory;
         this.executor = executor;
         this.timers = timers;
         this.transports = new TransportFactory(executor);
@@ -68,8 +68,8 @@ public final class ConnectionPool implements AutoCloseable {
      * @param timeout the timeout of this attempt
      * @return the response, or a {@link MillraceException} that indicates whether the request was sent
      */
-    public <Q, S> CompletableFuture<S> call(
-            HostPort address, MethodDescriptor<Q, S> method, Q request, Duration timeout) {
+    public <ReqT, RespT> CompletableFuture<RespT> call(
+            HostPort address, MethodDescriptor<ReqT, RespT> method, ReqT request, Duration timeout) {
         if (closed) {
             return CompletableFuture.failedFuture(RetryingCaller.closedError());
         }
@@ -78,12 +78,12 @@ public final class ConnectionPool implements AutoCloseable {
         CallOptions options = CallOptions.DEFAULT
                 .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS)
                 .withStreamTracerFactory(sent);
-        CompletableFuture<S> response = new CompletableFuture<>();
-        ClientCalls.asyncUnaryCall(connection.channel.newCall(method, options), request, new StreamObserver<S>() {
-            private @Nullable S value;
+        CompletableFuture<RespT> response = new CompletableFuture<>();
+        ClientCalls.asyncUnaryCall(connection.channel.newCall(method, options), request, new StreamObserver<RespT>() {
+            private @Nullable RespT value;
 
             @Override
-            public void onNext(S message) {
+            public void onNext(RespT message) {
                 value = message;
             }
 
@@ -97,7 +97,7 @@ public final class ConnectionPool implements AutoCloseable {
             @Override
             public void onCompleted() {
                 recordReachability(address, connection, true);
-                S complete = value;
+                RespT complete = value;
                 if (complete == null) {
                     throw new IllegalStateException("gRPC completed a unary call without a response");
                 }
@@ -125,8 +125,8 @@ public final class ConnectionPool implements AutoCloseable {
         return sendOnStream(address, connection -> connection.fetch, request, timeout);
     }
 
-    private <Q, S> CompletableFuture<S> sendOnStream(
-            HostPort address, Function<Connection, StreamSlot<Q, S, ?, ?>> slot, Q request, Duration timeout) {
+    private <ReqT, RespT> CompletableFuture<RespT> sendOnStream(
+            HostPort address, Function<Connection, StreamSlot<ReqT, RespT, ?, ?>> slot, ReqT request, Duration timeout) {
         if (closed) {
             return CompletableFuture.failedFuture(RetryingCaller.closedError());
         }
@@ -135,7 +135,7 @@ public final class ConnectionPool implements AutoCloseable {
                 .send(
                         connection.channel,
                         address,
-                        reached -> recordReachability(address, connection, reached),
+                        reachable -> recordReachability(address, connection, reachable),
                         request,
                         timeout);
     }
@@ -145,7 +145,7 @@ public final class ConnectionPool implements AutoCloseable {
     }
 
     private Connection connectionTo(HostPort address) {
-        Connection connection = byAddress.computeIfAbsent(address, a -> new Connection(channels.apply(a)));
+        Connection connection = byAddress.computeIfAbsent(address, a -> new Connection(channelFactory.apply(a)));
         if (connection.failedAtNanos != null) {
             connection.channel.resetConnectBackoff();
         }
@@ -224,27 +224,27 @@ public final class ConnectionPool implements AutoCloseable {
     }
 
     /** The holder of one request stream. It opens the stream on demand and replaces it after it has ended. */
-    private final class StreamSlot<Q, S, M extends MessageLite, A> {
-        private final RequestStream.Kind<Q, S, M, A> kind;
-        private @Nullable RequestStream<Q, S, M, A> stream;
+    private final class StreamSlot<ReqT, RespT, OutT extends MessageLite, InT> {
+        private final RequestStream.Kind<ReqT, RespT, OutT, InT> kind;
+        private @Nullable RequestStream<ReqT, RespT, OutT, InT> stream;
 
-        StreamSlot(RequestStream.Kind<Q, S, M, A> kind) {
+        StreamSlot(RequestStream.Kind<ReqT, RespT, OutT, InT> kind) {
             this.kind = kind;
         }
 
-        synchronized CompletableFuture<S> send(
-                ManagedChannel channel, HostPort address, Consumer<Boolean> observer, Q request, Duration timeout) {
-            RequestStream<Q, S, M, A> open = stream;
-            if (open == null || open.hasEnded()) {
-                open = new RequestStream<>(
+        synchronized CompletableFuture<RespT> send(
+                ManagedChannel channel, HostPort address, Consumer<Boolean> onReachability, ReqT request, Duration timeout) {
+            RequestStream<ReqT, RespT, OutT, InT> current = stream;
+            if (current == null || current.hasEnded()) {
+                current = new RequestStream<>(
                         kind,
                         responses -> transports.open(channel, address, kind.method(), kind.parser(), responses),
                         address,
                         executor,
-                        observer);
-                stream = open;
+                        onReachability);
+                stream = current;
             }
-            return open.send(request, timeout);
+            return current.send(request, timeout);
         }
     }
 }

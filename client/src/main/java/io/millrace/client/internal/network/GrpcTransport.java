@@ -8,13 +8,13 @@ import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 
 /** A stream transport over a bidirectional gRPC stream. */
-final class GrpcTransport<M, A> implements StreamTransport<M> {
+final class GrpcTransport<OutT, InT> implements StreamTransport<OutT> {
     private final SentTracer tracer = new SentTracer();
-    private final ClientCall<M, A> call;
-    private final StreamObserver<M> requests;
+    private final ClientCall<OutT, InT> call;
+    private final StreamObserver<OutT> requests;
 
     /** Opens the stream without blocking. */
-    GrpcTransport(MethodDescriptor<M, A> method, Channel channel, StreamObserver<A> responses) {
+    GrpcTransport(MethodDescriptor<OutT, InT> method, Channel channel, StreamObserver<InT> responses) {
         CallOptions options = CallOptions.DEFAULT
                 .withExecutor(Runnable::run) // responses are only dispatched, which is safe on the I/O thread
                 .withStreamTracerFactory(tracer);
@@ -23,7 +23,7 @@ final class GrpcTransport<M, A> implements StreamTransport<M> {
     }
 
     @Override
-    public void add(M message) {
+    public void add(OutT message) {
         requests.onNext(message); // gRPC flushes automatically
     }
 

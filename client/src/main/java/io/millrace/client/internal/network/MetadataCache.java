@@ -30,7 +30,7 @@ public final class MetadataCache {
     private final List<HostPort> bootstrap;
     private final Duration maxAge;
     private final Timers timers;
-    private final Function<String, CompletableFuture<GetMetadataResponse>> source;
+    private final Function<String, CompletableFuture<GetMetadataResponse>> fetchMetadata;
     private final ConcurrentMap<String, CompletableFuture<TopicView>> inFlight = new ConcurrentHashMap<>();
     private volatile ClusterView view = ClusterView.EMPTY;
 
@@ -39,17 +39,17 @@ public final class MetadataCache {
      *
      * @param bootstrap the addresses to use initially, and when no known broker responds
      * @param maxAge the age after which a topic in use is refreshed
-     * @param source requests the metadata of one topic from any broker
+     * @param fetchMetadata requests the metadata of one topic from any broker
      */
     MetadataCache(
             List<HostPort> bootstrap,
             Duration maxAge,
             Timers timers,
-            Function<String, CompletableFuture<GetMetadataResponse>> source) {
+            Function<String, CompletableFuture<GetMetadataResponse>> fetchMetadata) {
         this.bootstrap = bootstrap;
         this.maxAge = maxAge;
         this.timers = timers;
-        this.source = source;
+        this.fetchMetadata = fetchMetadata;
     }
 
     /**
@@ -181,7 +181,7 @@ public final class MetadataCache {
             return existing;
         }
         Futures.onComplete(
-                source.apply(name),
+                fetchMetadata.apply(name),
                 response -> {
                     inFlight.remove(name);
                     merge(response);

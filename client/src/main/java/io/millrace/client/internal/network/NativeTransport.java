@@ -25,7 +25,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * A stream transport over a dedicated TCP connection that uses the native protocol instead of HTTP/2. See
  * {@code MessageService.GetNativeEndpoint}.
  */
-final class NativeTransport<M extends MessageLite, A> implements StreamTransport<M>, ChannelHandler {
+final class NativeTransport<OutT extends MessageLite, InT> implements StreamTransport<OutT>, ChannelHandler {
     private final SocketChannel channel;
     private final SelectionKey key;
     private final FrameWriter writer;
@@ -33,9 +33,9 @@ final class NativeTransport<M extends MessageLite, A> implements StreamTransport
     private final ByteBuffer incoming;
     private final String identity;
     private final String method;
-    private final Parser<A> parser;
-    private final StreamObserver<A> responses;
-    private final CompletableFuture<StreamTransport<M>> established;
+    private final Parser<InT> parser;
+    private final StreamObserver<InT> responses;
+    private final CompletableFuture<StreamTransport<OutT>> established;
     private boolean handshakeReceived;
     private final AtomicBoolean ended = new AtomicBoolean();
 
@@ -54,10 +54,10 @@ final class NativeTransport<M extends MessageLite, A> implements StreamTransport
             InetSocketAddress address,
             String identity,
             String method,
-            Parser<A> parser,
-            StreamObserver<A> responses,
+            Parser<InT> parser,
+            StreamObserver<InT> responses,
             int frameBytesMax,
-            CompletableFuture<StreamTransport<M>> established)
+            CompletableFuture<StreamTransport<OutT>> established)
             throws IOException {
         this.established = established;
         this.identity = identity;
@@ -114,7 +114,7 @@ final class NativeTransport<M extends MessageLite, A> implements StreamTransport
     }
 
     @Override
-    public void add(M message) {
+    public void add(OutT message) {
         writer.add(ByteStrings.encode(message));
     }
 

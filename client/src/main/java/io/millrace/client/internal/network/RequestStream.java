@@ -34,20 +34,20 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A stream that multiplexes all requests of one kind to one broker. Requests arrive in send order, and neither side
- * pays for a call per request.
+ * A stream that multiplexes all requests of one kind to one broker. Requests arrive in send order, and the overhead of
+ * one gRPC call per request is avoided.
  *
  * <p>Each request succeeds or fails individually. A request that times out also ends the stream, unless a later request
  * has received a response. In that case only its own partition is stuck.
  */
-final class RequestStream<Q, S, M extends MessageLite, A> {
+final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
     /**
      * A kind of request and its encoding on the stream.
      *
-     * @param <Q> the request type
-     * @param <S> the response type
-     * @param <M> the stream message that wraps a request
-     * @param <A> the stream message that wraps a response
+     * @param <ReqT> the request type
+     * @param <RespT> the response type
+     * @param <OutT> the stream message that wraps a request
+     * @param <InT> the stream message that wraps a response
      * @param method the streaming RPC method
      * @param parser parses responses; their {@code bytes} fields may alias the input
      * @param message wraps a request with its correlation id and timeout
@@ -58,16 +58,16 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * @param extendsTimeout whether a timeout is extended while other responses keep arriving; large responses can
      *     queue up on a slow network
      */
-    record Kind<Q, S, M extends MessageLite, A>(
-            MethodDescriptor<M, A> method,
-            Parser<A> parser,
-            Message<Q, M> message,
-            ToLongFunction<A> idOf,
-            BiConsumer<A, CompletableFuture<S>> completer,
+    record Kind<ReqT, RespT, OutT extends MessageLite, InT>(
+            MethodDescriptor<OutT, InT> method,
+            Parser<InT> parser,
+            Message<ReqT, OutT> message,
+            ToLongFunction<InT> idOf,
+            BiConsumer<InT, CompletableFuture<RespT>> completer,
             boolean completesInline,
             boolean extendsTimeout) {
-        interface Message<Q, M> {
-            M of(long id, int timeoutMillis, Q request);
+        interface Message<ReqT, OutT> {
+            OutT of(long id, int timeoutMillis, ReqT request);
         }
 
         static final Kind<ProduceRequest, ProduceResponse, ProduceStreamRequest, ProduceStreamResponse> PRODUCE =
@@ -98,15 +98,15 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
                 true,
                 true);
 
-        private static <M, A extends MessageLite> MethodDescriptor<M, A> aliasing(
-                MethodDescriptor<M, A> method, Parser<A> parser) {
+        private static <OutT, InT extends MessageLite> MethodDescriptor<OutT, InT> aliasing(
+                MethodDescriptor<OutT, InT> method, Parser<InT> parser) {
             return method.toBuilder(
                             method.getRequestMarshaller(),
                             new AliasingMarshaller<>(method.getResponseMarshaller(), parser))
                     .build();
         }
 
-        private static <S> void complete(CompletableFuture<S> future, boolean succeeded, S response, Error error) {
+        private static <RespT> void complete(CompletableFuture<RespT> future, boolean succeeded, RespT response, Error error) {
             if (succeeded) {
                 future.complete(response);
             } else {
@@ -115,24 +115,24 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         }
     }
 
-    private record Pending<S>(long deadlineNanos, int requestBytes, CompletableFuture<S> result) {}
+    private record Pending<RespT>(long deadlineNanos, int requestBytes, CompletableFuture<RespT> result) {}
 
     /** How long each response extends the timeout of the other requests. */
     private static final long TIMEOUT_EXTENSION_NANOS = TimeUnit.SECONDS.toNanos(5);
     /** The maximum extension of a timeout. After that the request is considered lost. */
     private static final long TIMEOUT_EXTENSION_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
 
-    private final Kind<Q, S, M, A> kind;
+    private final Kind<ReqT, RespT, OutT, InT> kind;
     private final HostPort address;
     private final Executor executor;
-    /** Notified after each response or failure of whether the broker was reachable. */
-    private final Consumer<Boolean> observer;
+    /** Called after each response or failure, with true if the broker was reachable. */
+    private final Consumer<Boolean> onReachability;
 
     /** The messages that were submitted before the transport was open. */
-    private final List<M> unsent = new ArrayList<>();
+    private final List<OutT> unsent = new ArrayList<>();
 
-    private @Nullable StreamTransport<M> transport;
-    private final Map<Long, Pending<S>> pending = new HashMap<>();
+    private @Nullable StreamTransport<OutT> transport;
+    private final Map<Long, Pending<RespT>> pending = new HashMap<>();
     private long lastId;
     /** The highest correlation id that received a response in time. */
     private long lastRespondedId;
@@ -145,31 +145,31 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
 
     /** Opens the transport of a stream. */
     @FunctionalInterface
-    interface TransportOpener<M, A> {
+    interface TransportOpener<OutT, InT> {
         /** Opens the transport. The returned stage never fails. */
-        CompletionStage<StreamTransport<M>> open(StreamObserver<A> responses);
+        CompletionStage<StreamTransport<OutT>> open(StreamObserver<InT> responses);
     }
 
     /**
      * Opens the stream without blocking.
      *
      * @param executor runs response callbacks, which may block
-     * @param observer notified, on any thread, of whether the broker responded
+     * @param onReachability called on any thread, with true if the broker responded
      */
     RequestStream(
-            Kind<Q, S, M, A> kind,
-            TransportOpener<M, A> opener,
+            Kind<ReqT, RespT, OutT, InT> kind,
+            TransportOpener<OutT, InT> opener,
             HostPort address,
             Executor executor,
-            Consumer<Boolean> observer) {
+            Consumer<Boolean> onReachability) {
         this.kind = kind;
         this.address = address;
         this.executor = executor;
-        this.observer = observer;
+        this.onReachability = onReachability;
         var unused = opener.open(new ResponseObserver()).thenAccept(this::onOpened);
     }
 
-    private void onOpened(StreamTransport<M> openTransport) {
+    private void onOpened(StreamTransport<OutT> openTransport) {
         boolean alreadyEnded;
         synchronized (this) {
             alreadyEnded = endCause != null;
@@ -192,20 +192,20 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * @param timeout the time after which the request fails, which may also end the stream
      * @return the response, or a {@link MillraceException} that indicates whether the request may have been applied
      */
-    CompletableFuture<S> send(Q request, Duration timeout) {
-        CompletableFuture<S> result = new CompletableFuture<>();
-        StreamTransport<M> openTransport;
+    CompletableFuture<RespT> send(ReqT request, Duration timeout) {
+        CompletableFuture<RespT> result = new CompletableFuture<>();
+        StreamTransport<OutT> openTransport;
         synchronized (this) {
             MillraceException end = endCause;
             if (end != null) {
                 return CompletableFuture.failedFuture(errorForUnsent(end));
             }
             long id = ++lastId;
-            M message =
+            OutT message =
                     kind.message().of(id, (int) Math.min(Integer.MAX_VALUE, Math.max(1, timeout.toMillis())), request);
-            Pending<S> sent = new Pending<>(System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), result);
+            Pending<RespT> sent = new Pending<>(System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), result);
             pending.put(id, sent);
-            arm(sent.deadlineNanos());
+            armTimer(sent.deadlineNanos());
             openTransport = transport;
             if (openTransport == null) {
                 unsent.add(message);
@@ -243,7 +243,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * the request, so the outcome is unknown. The exception is an oversized message, which also ends the stream and can
      * be identified by its size.
      */
-    private MillraceException errorForPending(Pending<S> request, MillraceException failure) {
+    private MillraceException errorForPending(Pending<RespT> request, MillraceException failure) {
         boolean tooLarge = failure.errorCode() == ErrorCode.MESSAGE_TOO_LARGE;
         boolean isOversizedRequest = tooLarge
                 && Integer.toString(request.requestBytes())
@@ -271,7 +271,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
         return end.errorCode() == ErrorCode.MESSAGE_TOO_LARGE
                 ? new MillraceException(
                         ErrorCode.CONNECTION_FAILED,
-                        address + " has just closed the stream: " + end.getMessage(),
+                        address + " closed the stream before the request was sent: " + end.getMessage(),
                         Map.of("address", address.toString()))
                 : ClientErrors.notSent(end);
     }
@@ -290,17 +290,17 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      *
      * @param failure the error for requests that are submitted later
      * @param errorForPending returns the error for each pending request
-     * @param reached whether the broker was reachable
+     * @param reachable whether the broker was reachable
      */
     private void end(
-            MillraceException failure, Function<Pending<S>, MillraceException> errorForPending, boolean reached) {
-        List<Pending<S>> inFlight;
+            MillraceException failure, Function<Pending<RespT>, MillraceException> errorForPending, boolean reachable) {
+        List<Pending<RespT>> inFlight;
         synchronized (this) {
             endCause = failure;
             inFlight = List.copyOf(pending.values());
             pending.clear();
         }
-        observer.accept(reached);
+        onReachability.accept(reachable);
         inFlight.forEach(request ->
                 executor.execute(() -> request.result().completeExceptionally(errorForPending.apply(request))));
     }
@@ -311,7 +311,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
      * Arms the timer for the earliest deadline. It uses the system clock, like gRPC deadlines. The timer is not
      * rescheduled when that request completes, so most requests need no timer operation.
      */
-    private void arm(long deadlineNanos) {
+    private void armTimer(long deadlineNanos) {
         if (!timerArmed || deadlineNanos - timerAtNanos < 0) {
             timerArmed = true;
             timerAtNanos = deadlineNanos;
@@ -323,7 +323,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
 
     private void onTimer(long atNanos) {
         boolean streamTimedOut = false;
-        List<Pending<S>> expired = new ArrayList<>();
+        List<Pending<RespT>> expired = new ArrayList<>();
         synchronized (this) {
             if (endCause != null || !timerArmed || timerAtNanos != atNanos) {
                 return; // superseded by an earlier timer
@@ -331,8 +331,8 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
             timerArmed = false;
             long now = System.nanoTime();
             long earliest = Long.MAX_VALUE;
-            for (Iterator<Map.Entry<Long, Pending<S>>> all = pending.entrySet().iterator(); all.hasNext(); ) {
-                Map.Entry<Long, Pending<S>> request = all.next();
+            for (Iterator<Map.Entry<Long, Pending<RespT>>> iterator = pending.entrySet().iterator(); iterator.hasNext(); ) {
+                Map.Entry<Long, Pending<RespT>> request = iterator.next();
                 long remainingNanos = request.getValue().deadlineNanos() - now;
                 if (kind.extendsTimeout()) {
                     remainingNanos = Math.max(
@@ -343,14 +343,14 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
                 }
                 if (remainingNanos <= 0 && request.getKey() < lastRespondedId) {
                     expired.add(request.getValue());
-                    all.remove();
+                    iterator.remove();
                 } else {
                     streamTimedOut |= remainingNanos <= 0;
                     earliest = Math.min(earliest, remainingNanos);
                 }
             }
             if (!streamTimedOut && !pending.isEmpty()) {
-                arm(now + earliest);
+                armTimer(now + earliest);
             }
         }
         expired.forEach(request -> executor.execute(() -> request.result().completeExceptionally(responseTimedOut())));
@@ -368,7 +368,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
 
     private void abortOnTimeout() {
         MillraceException failure;
-        StreamTransport<M> openTransport;
+        StreamTransport<OutT> openTransport;
         synchronized (this) { // no message is sent after this block, so the reported outcome stays correct
             openTransport = transport;
             boolean sent = isSent();
@@ -388,10 +388,10 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
 
     // ------------------------------------------------------------------------------------------------------ responses
 
-    private final class ResponseObserver implements StreamObserver<A> {
+    private final class ResponseObserver implements StreamObserver<InT> {
         @Override
-        public void onNext(A message) {
-            Pending<S> request;
+        public void onNext(InT message) {
+            Pending<RespT> request;
             synchronized (RequestStream.this) {
                 long id = kind.idOf().applyAsLong(message);
                 request = pending.remove(id);
@@ -403,7 +403,7 @@ final class RequestStream<Q, S, M extends MessageLite, A> {
             if (request == null) {
                 return; // the request already timed out
             }
-            observer.accept(true);
+            onReachability.accept(true);
             if (kind.completesInline()) {
                 kind.completer().accept(message, request.result());
             } else {

@@ -13,7 +13,7 @@ public final class RetryRules {
      * Consecutive "unknown topic" or "unknown partition" responses after which the error is final. One is not enough,
      * because a broker learns of a new topic with a short delay.
      */
-    private static final int UNKNOWN_TOPIC_RESPONSES_MAX = 3;
+    private static final int UNKNOWN_TOPIC_ATTEMPTS_MAX = 3;
 
     private RetryRules() {}
 
@@ -27,8 +27,8 @@ public final class RetryRules {
      *
      * @param failures the number of failed attempts, including this one
      * @param consecutiveFailures the number of consecutive attempts that failed for this reason
-     * @param redirected whether the error names another broker that this call has not tried yet
-     * @param repeatable whether the request may be applied twice
+     * @param hasLeaderHint whether the error names another broker that this call has not tried yet
+     * @param idempotent whether the request may be applied twice
      * @param remaining the time until the call's deadline
      * @return the delay, or empty if another attempt would be unsafe, useless or too late
      */
@@ -37,19 +37,19 @@ public final class RetryRules {
             MillraceException failure,
             int failures,
             int consecutiveFailures,
-            boolean redirected,
-            boolean repeatable,
+            boolean hasLeaderHint,
+            boolean idempotent,
             Duration remaining,
             RandomGenerator random) {
         // Another replica may take over from a failed one. If none does before the deadline, the caller gets the error.
         boolean isTransient = failure.isRetriable() || failure.errorCode() == ErrorCode.REPLICA_FAILED;
         boolean retriable = mayBeStaleMetadata(failure)
-                ? consecutiveFailures < UNKNOWN_TOPIC_RESPONSES_MAX
-                : isTransient && (repeatable || !failure.isOutcomeUnknown());
+                ? consecutiveFailures < UNKNOWN_TOPIC_ATTEMPTS_MAX
+                : isTransient && (idempotent || !failure.isOutcomeUnknown());
         if (!retriable || remaining.isNegative() || remaining.isZero()) {
             return Optional.empty();
         }
-        if (redirected) {
+        if (hasLeaderHint) {
             return Optional.of(Duration.ZERO);
         }
         Duration delay = policy.backoff(failures, random);

@@ -54,25 +54,25 @@ public final class RetryingCaller implements AutoCloseable {
      * @param idempotent whether applying the request twice is harmless, so that it can be retried after an unknown
      *     outcome
      * @param attemptTimeout the timeout of one attempt
-     * @param timeout the timeout of the whole call, including back-off
+     * @param timeout the timeout of the whole call, including backoff
      */
-    public record Request<Q, S>(
-            Exchange<Q, S> exchange,
-            Q message,
+    public record Request<ReqT, RespT>(
+            Exchange<ReqT, RespT> exchange,
+            ReqT message,
             Route route,
             boolean idempotent,
             Duration attemptTimeout,
             Duration timeout) {
         /** Creates a request that is sent as a unary gRPC call. */
         public Request(
-                MethodDescriptor<Q, S> method,
-                Q message,
+                MethodDescriptor<ReqT, RespT> method,
+                ReqT message,
                 Route route,
                 boolean idempotent,
                 Duration attemptTimeout,
                 Duration timeout) {
             this(
-                    (connections, address, request, limit) -> connections.call(address, method, request, limit),
+                    (connections, address, request, timeoutOfAttempt) -> connections.call(address, method, request, timeoutOfAttempt),
                     message,
                     route,
                     idempotent,
@@ -83,14 +83,14 @@ public final class RetryingCaller implements AutoCloseable {
 
     /** A single attempt to send a request to a broker. */
     @FunctionalInterface
-    public interface Exchange<Q, S> {
+    public interface Exchange<ReqT, RespT> {
         /**
          * Sends the message.
          *
          * @param timeout the timeout of this attempt
          * @return the response, or a {@link MillraceException} that indicates whether the message was sent
          */
-        CompletableFuture<S> send(ConnectionPool connections, HostPort address, Q message, Duration timeout);
+        CompletableFuture<RespT> send(ConnectionPool connections, HostPort address, ReqT message, Duration timeout);
     }
 
     /**
@@ -99,7 +99,7 @@ public final class RetryingCaller implements AutoCloseable {
      * @param retries the number of failed attempts before the successful one
      * @param possiblyDuplicated whether one of the failed attempts may also have been applied
      */
-    public record Reply<S>(S message, int retries, boolean possiblyDuplicated) {}
+    public record Reply<RespT>(RespT message, int retries, boolean possiblyDuplicated) {}
 
     private static final Duration ATTEMPT_TIMEOUT_MIN = Duration.ofMillis(10);
 
@@ -142,7 +142,7 @@ public final class RetryingCaller implements AutoCloseable {
     }
 
     /** Starts a call. Never throws. The future fails with a {@link MillraceException} that summarizes all attempts. */
-    public <Q, S> CompletableFuture<Reply<S>> call(Request<Q, S> request) {
+    public <ReqT, RespT> CompletableFuture<Reply<RespT>> call(Request<ReqT, RespT> request) {
         try {
             return begin(request);
         } catch (RuntimeException | Error e) { // out of memory
@@ -150,8 +150,8 @@ public final class RetryingCaller implements AutoCloseable {
         }
     }
 
-    private <Q, S> CompletableFuture<Reply<S>> begin(Request<Q, S> request) {
-        Attempts<Q, S> attempts = new Attempts<>(request);
+    private <ReqT, RespT> CompletableFuture<Reply<RespT>> begin(Request<ReqT, RespT> request) {
+        Attempts<ReqT, RespT> attempts = new Attempts<>(request);
         pending.put(attempts, attempts::abandon);
         Futures.onComplete(attempts.result, reply -> pending.remove(attempts), failure -> pending.remove(attempts));
         if (closed) {
@@ -163,16 +163,16 @@ public final class RetryingCaller implements AutoCloseable {
     }
 
     /** Sends a read-only request to any broker, with retries and the client's default timeouts. */
-    public <Q, S> CompletableFuture<S> read(MethodDescriptor<Q, S> method, Q message) {
+    public <ReqT, RespT> CompletableFuture<RespT> read(MethodDescriptor<ReqT, RespT> method, ReqT message) {
         return call(new Request<>(
                         method, message, Route.AnyBroker.ANY, true, settings.attemptTimeout(), settings.timeout()))
                 .thenApply(Reply::message);
     }
 
     /** Sends a request to one broker, without retries. */
-    public <Q, S> CompletableFuture<S> callOnce(
-            HostPort address, MethodDescriptor<Q, S> method, Q message, Duration timeout) {
-        CompletableFuture<S> response = connections.call(address, method, message, timeout);
+    public <ReqT, RespT> CompletableFuture<RespT> callOnce(
+            HostPort address, MethodDescriptor<ReqT, RespT> method, ReqT message, Duration timeout) {
+        CompletableFuture<RespT> response = connections.call(address, method, message, timeout);
         Object key = new Object();
         pending.put(key, () -> response.completeExceptionally(closedError()));
         Futures.onComplete(response, done -> pending.remove(key), failure -> pending.remove(key));
@@ -220,7 +220,7 @@ public final class RetryingCaller implements AutoCloseable {
     }
 
     /** Returns the leader named in a response. A broker that forwarded the request includes it. */
-    private static OptionalInt leaderIn(Object response) {
+    private static OptionalInt leaderOf(Object response) {
         if (response instanceof FetchResponse fetched && fetched.hasLeader()) {
             return OptionalInt.of(fetched.getLeader());
         }
@@ -233,9 +233,9 @@ public final class RetryingCaller implements AutoCloseable {
      * The state of one call across its attempts. Attempts are sequential, so only the fields that {@link #abandon}
      * reads need a lock.
      */
-    private final class Attempts<Q, S> {
-        final CompletableFuture<Reply<S>> result = new CompletableFuture<>();
-        private final Request<Q, S> request;
+    private final class Attempts<ReqT, RespT> {
+        final CompletableFuture<Reply<RespT>> result = new CompletableFuture<>();
+        private final Request<ReqT, RespT> request;
         private final long startedNanos = timers.nanoTime();
         private int failures;
         private int consecutiveFailures;
@@ -251,7 +251,7 @@ public final class RetryingCaller implements AutoCloseable {
         private @Nullable HostPort hintedLeader;
         private @Nullable HostPort lastAddress;
 
-        Attempts(Request<Q, S> request) {
+        Attempts(Request<ReqT, RespT> request) {
             this.request = request;
         }
 
@@ -306,7 +306,7 @@ public final class RetryingCaller implements AutoCloseable {
         }
 
         /** Makes one attempt. An address that gRPC rejects as malformed counts as unreachable. */
-        private CompletableFuture<S> exchangeWith(HostPort address, Duration timeout) {
+        private CompletableFuture<RespT> exchangeWith(HostPort address, Duration timeout) {
             try {
                 return request.exchange().send(connections, address, request.message(), timeout);
             } catch (IllegalArgumentException e) {
@@ -322,7 +322,7 @@ public final class RetryingCaller implements AutoCloseable {
 
         private void updateLeader(Object response) {
             if (request.route() instanceof Route.Leader route) {
-                leaderIn(response).ifPresent(broker -> metadata.updateLeader(route.topic(), route.partition(), broker));
+                leaderOf(response).ifPresent(broker -> metadata.updateLeader(route.topic(), route.partition(), broker));
             }
         }
 
@@ -398,7 +398,7 @@ public final class RetryingCaller implements AutoCloseable {
         }
 
         /**
-         * Follows a leader hint without back-off, but never twice in a row. Two brokers that name each other as leader
+         * Follows a leader hint without backoff, but never twice in a row. Two brokers that name each other as leader
          * would otherwise cause a tight loop.
          */
         private void followHint(HostPort address, MillraceException failure) {

@@ -4,11 +4,11 @@ package io.millrace.client.internal.network;
  * The transport of one request stream. It carries messages to a broker and delivers the responses to the observer that
  * opened it.
  *
- * @param <M> the type of outgoing messages
+ * @param <OutT> the type of outgoing messages
  */
-interface StreamTransport<M> {
+interface StreamTransport<OutT> {
     /** Queues a message without blocking. */
-    void add(M message);
+    void add(OutT message);
 
     /** Sends the queued messages without blocking. Messages may stay queued until this is called. */
     void flush();

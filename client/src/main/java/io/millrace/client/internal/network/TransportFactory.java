@@ -56,7 +56,7 @@ public final class TransportFactory implements AutoCloseable {
     private @Nullable EventLoop loop;
     private boolean closed;
 
-    /** @param executor runs tasks that may block */
+    /** Creates a factory that runs blocking tasks, such as DNS lookups, on the given executor. */
     TransportFactory(Executor executor) {
         this.executor = executor;
     }
@@ -68,12 +68,12 @@ public final class TransportFactory implements AutoCloseable {
      * @param responses receives the responses and the end of the stream
      * @return a stage that never fails
      */
-    <M extends MessageLite, A> CompletionStage<StreamTransport<M>> open(
+    <OutT extends MessageLite, InT> CompletionStage<StreamTransport<OutT>> open(
             Channel channel,
             HostPort broker,
-            MethodDescriptor<M, A> method,
-            Parser<A> parser,
-            StreamObserver<A> responses) {
+            MethodDescriptor<OutT, InT> method,
+            Parser<InT> parser,
+            StreamObserver<InT> responses) {
         Long timedOutAt = connectTimedOutAtNanos.get(broker);
         if (timedOutAt != null && System.nanoTime() - timedOutAt < SKIP_NATIVE_NANOS) {
             return CompletableFuture.completedFuture(new GrpcTransport<>(method, channel, responses));
@@ -117,24 +117,24 @@ public final class TransportFactory implements AutoCloseable {
         return result;
     }
 
-    private <M extends MessageLite, A> CompletionStage<StreamTransport<M>> connect(
+    private <OutT extends MessageLite, InT> CompletionStage<StreamTransport<OutT>> connect(
             HostPort broker,
             GetNativeEndpointResponse endpoint,
-            MethodDescriptor<M, A> method,
-            Parser<A> parser,
-            StreamObserver<A> responses) {
+            MethodDescriptor<OutT, InT> method,
+            Parser<InT> parser,
+            StreamObserver<InT> responses) {
         if (endpoint.getPort() == 0) {
             return CompletableFuture.failedFuture(new IOException("the broker advertises no native port"));
         }
         InetSocketAddress address = new InetSocketAddress(broker.host(), endpoint.getPort()); // may block on DNS
         String name = String.valueOf(method.getBareMethodName());
-        CompletableFuture<StreamTransport<M>> established = new CompletableFuture<StreamTransport<M>>()
+        CompletableFuture<StreamTransport<OutT>> established = new CompletableFuture<StreamTransport<OutT>>()
                 .orTimeout(CONNECT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-        EventLoop running = loop();
-        running.execute(() -> {
+        EventLoop eventLoop = loop();
+        eventLoop.execute(() -> {
             try {
-                NativeTransport<M, A> result = new NativeTransport<>(
-                        running,
+                NativeTransport<OutT, InT> result = new NativeTransport<>(
+                        eventLoop,
                         address,
                         endpoint.getIdentity(),
                         name,
@@ -172,7 +172,7 @@ public final class TransportFactory implements AutoCloseable {
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-            current.start("millrace-client-links");
+            current.start("millrace-client-native-io");
             loop = current;
         }
         return current;

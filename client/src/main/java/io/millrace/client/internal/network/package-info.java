@@ -1,9 +1,9 @@
 /**
  * Connections, routing and retries. Not part of the API. Start with {@code RetryingCaller}.
  *
- * <p>Every call goes through one retry loop: choose a broker, make one attempt, learn from the error, and let
- * {@code RetryRules} decide whether and when to retry before the deadline. The loop consists of callbacks and blocks no
- * thread.
+ * <p>Every call goes through one retry loop: choose a broker, make one attempt, update the metadata from the error, and
+ * let {@code RetryRules} decide whether and when to retry before the deadline. The loop consists of callbacks and
+ * blocks no thread.
  *
  * <p>An error distinguishes requests that were certainly not applied, may have been applied, or cannot succeed
  * unchanged. A gRPC tracer, not the error text, shows whether a request was sent before its connection broke. A request
@@ -13,8 +13,8 @@
  * unreachable leader is avoided for one second, and its requests go through another broker. At most one metadata
  * request per topic is in flight.
  *
- * <p>Produce and fetch requests use a {@code RequestStream} over the native protocol where the broker offers it
- * (decision 027), and otherwise over gRPC. All other requests use gRPC.
+ * <p>Produce and fetch requests use a {@code RequestStream} over the native protocol where the broker offers it, and
+ * otherwise over gRPC. All other requests use gRPC.
  */
 @NullMarked
 package io.millrace.client.internal.network;

@@ -46,14 +46,14 @@ import org.jspecify.annotations.Nullable;
 public final class DefaultProducer implements Producer {
     private final ProducerSettings settings;
     private final ClientSettings clientSettings;
-    private final RetryingCaller calls;
+    private final RetryingCaller caller;
     private final Timers timers;
     private final RandomGenerator random;
     private final ProducerBuffer buffer;
     private final InterceptorChain interceptors;
     private final ConcurrentMap<String, TopicAccumulator> topics = new ConcurrentHashMap<>();
-    private final Counters counters = new Counters();
-    private final ProducerIdManager identity;
+    private final AccumulatorOwner accumulatorOwner = new AccumulatorOwner();
+    private final ProducerIdManager producerIds;
     private final Consumer<DefaultProducer> onClose;
     private volatile boolean closed;
     /** Whether pending records are failed instead of awaited. */
@@ -67,17 +67,17 @@ public final class DefaultProducer implements Producer {
     public DefaultProducer(
             ProducerSettings settings,
             ClientSettings clientSettings,
-            RetryingCaller calls,
+            RetryingCaller caller,
             Timers timers,
             RandomGenerator random,
             Consumer<DefaultProducer> onClose) {
         this.settings = settings;
         this.clientSettings = clientSettings;
-        this.calls = calls;
+        this.caller = caller;
         this.timers = timers;
         this.random = random;
         this.onClose = onClose;
-        this.identity = new ProducerIdManager(calls, clientSettings.attemptTimeout());
+        this.producerIds = new ProducerIdManager(caller, clientSettings.attemptTimeout());
         this.buffer = new ProducerBuffer(settings.bufferBytesMax(), settings.blockMax());
         this.interceptors = new InterceptorChain(settings.hooks().interceptors());
     }
@@ -129,8 +129,8 @@ public final class DefaultProducer implements Producer {
                     case PARTIAL -> sendEach(records);
                 };
         List<CompletableFuture<SendResult>> results = completions.stream()
-                .map(completion -> completion.<SendResult>handle((position, thrown) -> thrown == null
-                        ? new SendResult.Written(position)
+                .map(completion -> completion.<SendResult>handle((metadata, thrown) -> thrown == null
+                        ? new SendResult.Written(metadata)
                         : new SendResult.Failed(Futures.unwrap(thrown))))
                 .toList();
         return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
@@ -172,9 +172,9 @@ public final class DefaultProducer implements Producer {
             if (closed) {
                 throw ProducerErrors.closed();
             }
-            PartitionAccumulator queue = commonQueue(batch, totalBytes);
+            PartitionAccumulator accumulator = commonAccumulator(batch, totalBytes);
             reserve("An atomic batch", totalBytes, null);
-            queue.appendAtomically(batch);
+            accumulator.appendAtomically(batch);
         } catch (MillraceException e) {
             batch.forEach(entry -> reject(entry.callback(), e));
         } catch (InterruptedException e) {
@@ -184,12 +184,12 @@ public final class DefaultProducer implements Producer {
         return completions;
     }
 
-    /** Returns the queue of the single partition to which all records of an atomic batch belong. */
-    private PartitionAccumulator commonQueue(List<PartitionAccumulator.PendingRecord> batch, long totalBytes)
+    /** Returns the accumulator of the single partition to which all records of an atomic batch belong. */
+    private PartitionAccumulator commonAccumulator(List<PartitionAccumulator.PendingRecord> batch, long totalBytes)
             throws InterruptedException {
         ProducerRecord first = batch.get(0).record();
-        TopicAccumulator queues = queuesOf(first.topic());
-        Integer common = null;
+        TopicAccumulator accumulators = topicAccumulator(first.topic());
+        Integer commonPartition = null;
         for (int i = 0; i < batch.size(); i++) {
             ProducerRecord record = batch.get(i).record();
             if (!record.topic().equals(first.topic())) {
@@ -198,14 +198,14 @@ public final class DefaultProducer implements Producer {
             if (record.partition() != null
                     || record.key() != null
                     || settings.hooks().partitioner() != null) {
-                int partition = partitionOf(record, queues, batch.get(i).bufferBytes(), null);
-                if (common != null && common != partition) {
-                    throw ProducerErrors.spansPartitions(i, "partition " + partition, "partition " + common);
+                int partition = partitionOf(record, accumulators, batch.get(i).bufferBytes(), null);
+                if (commonPartition != null && commonPartition != partition) {
+                    throw ProducerErrors.spansPartitions(i, "partition " + partition, "partition " + commonPartition);
                 }
-                common = partition;
+                commonPartition = partition;
             }
         }
-        return queues.accumulator(common == null ? partitionOf(first, queues, totalBytes, null) : common);
+        return accumulators.accumulator(commonPartition == null ? partitionOf(first, accumulators, totalBytes, null) : commonPartition);
     }
 
     /**
@@ -213,16 +213,16 @@ public final class DefaultProducer implements Producer {
      * appended before the call blocks.
      */
     private static final class StagedRecords {
-        private final Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> byQueue =
+        private final Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> byAccumulator =
                 new LinkedHashMap<>();
 
-        void add(PartitionAccumulator queue, PartitionAccumulator.PendingRecord entry) {
-            byQueue.computeIfAbsent(queue, first -> new ArrayList<>()).add(entry);
+        void add(PartitionAccumulator accumulator, PartitionAccumulator.PendingRecord entry) {
+            byAccumulator.computeIfAbsent(accumulator, first -> new ArrayList<>()).add(entry);
         }
 
         void append() {
-            Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> all = new LinkedHashMap<>(byQueue);
-            byQueue.clear();
+            Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> all = new LinkedHashMap<>(byAccumulator);
+            byAccumulator.clear();
             all.forEach(PartitionAccumulator::append);
         }
     }
@@ -232,17 +232,17 @@ public final class DefaultProducer implements Producer {
         if (closed) {
             throw ProducerErrors.closed();
         }
-        TopicAccumulator queues = queuesOf(record.topic());
+        TopicAccumulator accumulators = topicAccumulator(record.topic());
         long bytes = PartitionAccumulator.bufferBytesOf(record);
-        int partition = partitionOf(record, queues, bytes, staged);
+        int partition = partitionOf(record, accumulators, bytes, staged);
         reserve("A record", bytes, staged);
-        PartitionAccumulator queue = queues.accumulator(partition);
+        PartitionAccumulator accumulator = accumulators.accumulator(partition);
         PartitionAccumulator.PendingRecord entry =
                 new PartitionAccumulator.PendingRecord(record, (int) bytes, completion);
         if (staged == null) {
-            queue.append(entry);
+            accumulator.append(entry);
         } else {
-            staged.add(queue, entry);
+            staged.add(accumulator, entry);
         }
     }
 
@@ -253,16 +253,16 @@ public final class DefaultProducer implements Producer {
     }
 
     private CompletableFuture<Void> flushAsync() {
-        return CompletableFuture.allOf(queues().map(PartitionAccumulator::flush).toArray(CompletableFuture<?>[]::new));
+        return CompletableFuture.allOf(allAccumulators().map(PartitionAccumulator::flush).toArray(CompletableFuture<?>[]::new));
     }
 
-    private Stream<PartitionAccumulator> queues() {
+    private Stream<PartitionAccumulator> allAccumulators() {
         return topics.values().stream().flatMap(topic -> topic.all().stream());
     }
 
     @Override
     public ProducerStats stats() {
-        return counters.snapshot();
+        return accumulatorOwner.stats();
     }
 
     /**
@@ -272,7 +272,7 @@ public final class DefaultProducer implements Producer {
      */
     public void checkNotInCallback() {
         Thread current = Thread.currentThread();
-        if (queues().anyMatch(queue -> queue.isCallbackThread(current))) {
+        if (allAccumulators().anyMatch(accumulator -> accumulator.isCallbackThread(current))) {
             throw new IllegalStateException(
                     "A send callback cannot wait for its own producer, because that would deadlock. "
                             + "Use send(), or call this method from another thread");
@@ -310,65 +310,65 @@ public final class DefaultProducer implements Producer {
 
     /** Fails all pending records. Returns true if there were none. */
     private boolean abandon() {
-        boolean wasDone = queues().allMatch(PartitionAccumulator::isDone);
+        boolean wasDone = allAccumulators().allMatch(PartitionAccumulator::isDone);
         abandoned = true;
-        queues().forEach(PartitionAccumulator::abandon);
+        allAccumulators().forEach(PartitionAccumulator::abandon);
         return wasDone;
     }
 
-    private TopicAccumulator queuesOf(String topic) {
-        TopicAccumulator queues = topics.get(topic);
-        if (queues != null) {
-            return queues;
+    private TopicAccumulator topicAccumulator(String topic) {
+        TopicAccumulator accumulators = topics.get(topic);
+        if (accumulators != null) {
+            return accumulators;
         }
         Optional<String> problem = TopicName.validationError(topic);
         if (problem.isPresent()) {
             throw new MillraceException(ErrorCode.INVALID_TOPIC_NAME, problem.get(), Map.of("topic", topic));
         }
-        return topics.computeIfAbsent(topic, this::newQueues);
+        return topics.computeIfAbsent(topic, this::newTopicAccumulator);
     }
 
-    private TopicAccumulator newQueues(String topic) {
-        TopicCreationWait awaited =
+    private TopicAccumulator newTopicAccumulator(String topic) {
+        TopicCreationWait creationWait =
                 new TopicCreationWait(topic, settings.blockMax(), clientSettings.retryPolicy(), timers, random);
         return new TopicAccumulator(
-                awaited,
+                creationWait,
                 partition -> new PartitionAccumulator(
-                        topic, partition, awaited, settings, clientSettings.attemptTimeout(), calls, timers, counters),
+                        topic, partition, creationWait, settings, clientSettings.attemptTimeout(), caller, timers, accumulatorOwner),
                 random.nextInt(),
                 settings.batchBytesMax());
     }
 
-    private int partitionOf(ProducerRecord record, TopicAccumulator queues, long bytes, @Nullable StagedRecords staged)
+    private int partitionOf(ProducerRecord record, TopicAccumulator accumulators, long bytes, @Nullable StagedRecords staged)
             throws InterruptedException {
         Integer explicit = record.partition();
         if (explicit != null) {
             return explicit;
         }
-        ClusterView.TopicView known = calls.metadata().cached(record.topic());
-        if (known == null && staged != null) {
+        ClusterView.TopicView cachedTopic = caller.metadata().cached(record.topic());
+        if (cachedTopic == null && staged != null) {
             staged.append();
         }
-        int partitions = known == null
-                ? awaitPartitions(record.topic(), queues.creationWait())
-                : known.leaders().size();
-        Partitioner chooser = settings.hooks().partitioner();
-        if (chooser == null) {
-            return queues.choosePartition(record.key(), bytes, partitions);
+        int partitions = cachedTopic == null
+                ? awaitPartitions(record.topic(), accumulators.creationWait())
+                : cachedTopic.leaders().size();
+        Partitioner partitioner = settings.hooks().partitioner();
+        if (partitioner == null) {
+            return accumulators.choosePartition(record.key(), bytes, partitions);
         }
         // The partitioner may throw because it expects new partitions. No batch would then refresh the metadata.
-        calls.metadata().keepFresh(record.topic());
-        return checkPartition(chooser.partition(record, partitions), partitions);
+        caller.metadata().keepFresh(record.topic());
+        return checkPartition(partitioner.partition(record, partitions), partitions);
     }
 
     /**
      * Waits for the partition count of a topic. A metadata request has the ordinary call timeout and may have been
      * started by another caller, so it is repeated until {@code blockMax} expires.
      */
-    private int awaitPartitions(String name, TopicCreationWait awaited) throws InterruptedException {
-        CompletableFuture<ClusterView.TopicView> topic = calls.metadata().topic(name);
-        Predicate<MillraceException> isTopicPending = awaited.notYetCreated();
-        MillraceException missing = null;
+    private int awaitPartitions(String name, TopicCreationWait creationWait) throws InterruptedException {
+        CompletableFuture<ClusterView.TopicView> topic = caller.metadata().topic(name);
+        Predicate<MillraceException> isTopicPending = creationWait.notYetCreated();
+        MillraceException unknownTopic = null;
         long sinceNanos = timers.nanoTime();
         while (true) {
             Duration remaining = settings.blockMax().minusNanos(timers.nanoTime() - sinceNanos);
@@ -378,18 +378,18 @@ public final class DefaultProducer implements Producer {
                         .size();
             } catch (ExecutionException e) {
                 MillraceException failure = Futures.unwrap(e);
-                missing = isTopicPending.test(failure) ? failure : null;
-                if ((missing == null && !failure.isRetriable()) || remaining.isNegative() || closed) {
+                unknownTopic = isTopicPending.test(failure) ? failure : null;
+                if ((unknownTopic == null && !failure.isRetriable()) || remaining.isNegative() || closed) {
                     throw failure;
                 }
-                calls.checkFirstContact(sinceNanos);
-                topic = missing == null
-                        ? calls.metadata().topic(name)
-                        : awaited.backOff()
-                                .thenCompose(elapsed -> calls.metadata().topic(name));
+                caller.checkFirstContact(sinceNanos);
+                topic = unknownTopic == null
+                        ? caller.metadata().topic(name)
+                        : creationWait.backOff()
+                                .thenCompose(elapsed -> caller.metadata().topic(name));
             } catch (TimeoutException e) {
-                if (missing != null) {
-                    throw missing;
+                if (unknownTopic != null) {
+                    throw unknownTopic;
                 }
                 throw new MillraceException(
                         ErrorCode.CONNECTION_FAILED,
@@ -414,10 +414,10 @@ public final class DefaultProducer implements Producer {
     /**
      * Reserves buffer space, and blocks while the buffer is full.
      *
-     * @param what the subject of the error message if the bytes can never fit
+     * @param subject "A record" or "An atomic batch", for the error message
      */
-    private void reserve(String what, long bytes, @Nullable StagedRecords staged) throws InterruptedException {
-        if (!buffer.tryAcquire(what, bytes)) {
+    private void reserve(String subject, long bytes, @Nullable StagedRecords staged) throws InterruptedException {
+        if (!buffer.tryAcquire(subject, bytes)) {
             if (staged != null) {
                 staged.append(); // The staged records may be what fills the buffer.
             }
@@ -429,8 +429,8 @@ public final class DefaultProducer implements Producer {
         }
     }
 
-    /** Receives the partition queues' results, counts them and releases their buffer space. */
-    private final class Counters implements PartitionAccumulator.Owner {
+    /** The accumulators' owner. It counts their results and releases their buffer space. */
+    private final class AccumulatorOwner implements PartitionAccumulator.Owner {
         private final LongAdder recordsAcknowledged = new LongAdder();
         private final LongAdder recordsFailed = new LongAdder();
         private final LongAdder batchesRetried = new LongAdder();
@@ -439,7 +439,7 @@ public final class DefaultProducer implements Producer {
 
         @Override
         public CompletableFuture<Long> producerId(long exhausted, Duration timeout) {
-            return identity.get(exhausted, timeout);
+            return producerIds.get(exhausted, timeout);
         }
 
         @Override
@@ -485,7 +485,7 @@ public final class DefaultProducer implements Producer {
             }
         }
 
-        ProducerStats snapshot() {
+        ProducerStats stats() {
             return new ProducerStats(
                     recordsAcknowledged.sum(),
                     recordsFailed.sum(),

@@ -26,12 +26,12 @@ final class InterceptorChain {
         if (interceptors.isEmpty()) {
             return callback;
         }
-        return (position, failure) -> {
+        return (metadata, failure) -> {
             for (ProducerInterceptor interceptor : interceptors) {
                 SendCallbacks.complete(
-                        (written, error) -> interceptor.onAcknowledgement(record, written, error), position, failure);
+                        (written, error) -> interceptor.onAcknowledgement(record, written, error), metadata, failure);
             }
-            callback.onCompletion(position, failure);
+            callback.onCompletion(metadata, failure);
         };
     }
 }

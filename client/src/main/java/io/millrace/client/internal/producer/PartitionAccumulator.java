@@ -35,8 +35,8 @@ import org.jspecify.annotations.Nullable;
 final class PartitionAccumulator {
     /** The producer that owns the accumulator. */
     interface Owner {
-        /** Returns a producer id other than {@code exhausted}. The future fails after roughly the given timeout. */
-        CompletableFuture<Long> producerId(long exhausted, Duration timeout);
+        /** Returns a producer id other than {@code exhaustedId}. The future fails after roughly the given timeout. */
+        CompletableFuture<Long> producerId(long exhaustedId, Duration timeout);
 
         /** Returns whether the producer accepts no more records, so that lingering is pointless. */
         boolean isClosed();
@@ -66,7 +66,7 @@ final class PartitionAccumulator {
     private static final long NO_ID = -1;
     private static final Duration RESPONSE_MARGIN = Duration.ofSeconds(1);
 
-    private record Waiter(long untilRecord, CompletableFuture<@Nullable Void> done) {}
+    private record FlushWaiter(long untilRecord, CompletableFuture<@Nullable Void> done) {}
 
     private final String topic;
     private final int partition;
@@ -74,7 +74,7 @@ final class PartitionAccumulator {
     private final ProducerSettings settings;
     private final Duration linger;
     private final Duration attemptTimeout;
-    private final RetryingCaller calls;
+    private final RetryingCaller caller;
     private final Timers timers;
     private final Owner owner;
     private final SequenceTracker sequences = new SequenceTracker();
@@ -86,7 +86,7 @@ final class PartitionAccumulator {
     /** The thread that is currently running send callbacks. All later callbacks wait for it. */
     private volatile @Nullable Thread callbackThread;
 
-    private final List<Waiter> waiters = new ArrayList<>();
+    private final List<FlushWaiter> flushWaiters = new ArrayList<>();
     private @Nullable ProducerBatch openBatch;
     /** The size of the previous batch, used as an estimate for the next. */
     private int lastBatchBytes;
@@ -112,7 +112,7 @@ final class PartitionAccumulator {
             TopicCreationWait creationWait,
             ProducerSettings settings,
             Duration attemptTimeout,
-            RetryingCaller calls,
+            RetryingCaller caller,
             Timers timers,
             Owner owner) {
         this.topic = topic;
@@ -122,7 +122,7 @@ final class PartitionAccumulator {
         this.linger = Collections.min(
                 List.of(settings.linger(), settings.deliveryTimeout().dividedBy(2)));
         this.attemptTimeout = attemptTimeout;
-        this.calls = calls;
+        this.caller = caller;
         this.timers = timers;
         this.owner = owner;
         this.window = new SendWindow(settings.maxInFlight(), settings.stopOnFailure(), sequences);
@@ -177,7 +177,7 @@ final class PartitionAccumulator {
             records.forEach(record -> owner.onAppendFailed(record, failure));
             return;
         }
-        calls.metadata().keepFresh(topic);
+        caller.metadata().keepFresh(topic);
         sendReady();
     }
 
@@ -200,7 +200,7 @@ final class PartitionAccumulator {
                 sizeMax,
                 sizeExpected,
                 settings.compression(),
-                () -> calls.metadata().compressionOf(topic),
+                () -> caller.metadata().compressionOf(topic),
                 timers.nanoTime());
     }
 
@@ -233,9 +233,9 @@ final class PartitionAccumulator {
     }
 
     private void onBatchStarted() {
-        calls.metadata().keepFresh(topic);
+        caller.metadata().keepFresh(topic);
         if (!linger.isZero()) {
-            timers.schedule(linger, this::proceed);
+            timers.schedule(linger, this::sendAndComplete);
         }
         sendReady();
     }
@@ -260,7 +260,7 @@ final class PartitionAccumulator {
                 return done;
             }
             flushUntilRecord = recordsAppended;
-            waiters.add(new Waiter(recordsAppended, done));
+            flushWaiters.add(new FlushWaiter(recordsAppended, done));
         }
         sendReady();
         return done;
@@ -284,7 +284,7 @@ final class PartitionAccumulator {
         synchronized (this) {
             failAll();
         }
-        proceed();
+        sendAndComplete();
     }
 
     private void failAll() {
@@ -294,7 +294,7 @@ final class PartitionAccumulator {
     }
 
     /** Sends ready batches and runs callbacks. Only for the client's own threads. */
-    private void proceed() {
+    private void sendAndComplete() {
         sends.run();
         completions.run();
     }
@@ -305,7 +305,7 @@ final class PartitionAccumulator {
     private void sendReady() {
         sends.run();
         if (hasCompletedBatch()) {
-            calls.executor().execute(completions::run);
+            caller.executor().execute(completions::run);
         }
     }
 
@@ -361,7 +361,7 @@ final class PartitionAccumulator {
      */
     private void closeBatchIfReady() {
         ProducerBatch batch = openBatch;
-        if (batch != null && (isFlushed(batch) ? window.hasCapacity() : window.isEmpty() && isLingerOver(batch))) {
+        if (batch != null && (isFlushRequested(batch) ? window.hasCapacity() : window.isEmpty() && isLingerOver(batch))) {
             closeBatch();
         }
     }
@@ -375,7 +375,7 @@ final class PartitionAccumulator {
         }
     }
 
-    private boolean isFlushed(ProducerBatch batch) {
+    private boolean isFlushRequested(ProducerBatch batch) {
         return recordsAppended - batch.recordCount() < flushUntilRecord;
     }
 
@@ -408,7 +408,7 @@ final class PartitionAccumulator {
     private MillraceException producerIdTimedOut() {
         return new MillraceException(
                 ErrorCode.CONTROLLER_UNAVAILABLE,
-                "record was not sent: timed out after "
+                "The record was not sent: timed out after "
                         + settings.deliveryTimeout().toMillis() + " ms waiting for a producer id",
                 Map.of());
     }
@@ -423,7 +423,7 @@ final class PartitionAccumulator {
             producerIdError = null;
             producerIdRequested = false;
         }
-        proceed();
+        sendAndComplete();
     }
 
     private void onProducerIdFailure(MillraceException failure) {
@@ -440,19 +440,19 @@ final class PartitionAccumulator {
             }
             producerIdRequested = false;
         }
-        proceed();
+        sendAndComplete();
     }
 
     private void send(BatchSend batchSend, Duration timeout) {
         sendingThread = Thread.currentThread();
         try {
-            exchange(batchSend, timeout, creationWait.notYetCreated());
+            sendProduceRequest(batchSend, timeout, creationWait.notYetCreated());
         } finally {
             sendingThread = null;
         }
     }
 
-    private void exchange(BatchSend batchSend, Duration timeout, Predicate<MillraceException> notYetCreated) {
+    private void sendProduceRequest(BatchSend batchSend, Duration timeout, Predicate<MillraceException> notYetCreated) {
         Bytes bytes;
         try {
             bytes = batchSend.batch.encoded();
@@ -466,7 +466,7 @@ final class PartitionAccumulator {
                 .setRecordBatches(ByteStrings.wrap(bytes))
                 .build();
         Futures.onComplete(
-                calls.call(new RetryingCaller.Request<>(
+                caller.call(new RetryingCaller.Request<>(
                         ConnectionPool::produce,
                         message,
                         new RetryingCaller.Route.Leader(topic, partition),
@@ -480,9 +480,9 @@ final class PartitionAccumulator {
                 failure -> {
                     if (failure.errorCode() == ErrorCode.COMPRESSION_NOT_ALLOWED) {
                         // Refresh the metadata first, so that the next attempt knows the allowed codecs.
-                        var unused = calls.metadata()
+                        var unused = caller.metadata()
                                 .refresh(topic)
-                                .whenComplete((known, thrown) -> finishSend(() -> window.failed(batchSend, failure)));
+                                .whenComplete((metadata, thrown) -> finishSend(() -> window.failed(batchSend, failure)));
                     } else if (notYetCreated.test(failure)) {
                         var unused = creationWait.backOff().thenRun(() -> resend(batchSend, failure, notYetCreated));
                     } else {
@@ -496,7 +496,7 @@ final class PartitionAccumulator {
         if (owner.isAbandoned() || remaining.isNegative() || remaining.isZero()) {
             finishSend(() -> window.failed(batchSend, failure));
         } else {
-            exchange(batchSend, remaining, notYetCreated);
+            sendProduceRequest(batchSend, remaining, notYetCreated);
         }
     }
 
@@ -505,9 +505,9 @@ final class PartitionAccumulator {
             callback.run();
         }
         if (Thread.currentThread() == sendingThread) { // the send completed synchronously
-            calls.executor().execute(this::proceed);
+            caller.executor().execute(this::sendAndComplete);
         } else {
-            proceed();
+            sendAndComplete();
         }
     }
 
@@ -537,11 +537,11 @@ final class PartitionAccumulator {
         List<CompletableFuture<@Nullable Void>> reached = new ArrayList<>();
         synchronized (this) {
             recordsDone += batch.recordCount();
-            for (Iterator<Waiter> all = waiters.iterator(); all.hasNext(); ) {
-                Waiter waiter = all.next();
+            for (Iterator<FlushWaiter> iterator = flushWaiters.iterator(); iterator.hasNext(); ) {
+                FlushWaiter waiter = iterator.next();
                 if (waiter.untilRecord() <= recordsDone) {
                     reached.add(waiter.done());
-                    all.remove();
+                    iterator.remove();
                 }
             }
         }

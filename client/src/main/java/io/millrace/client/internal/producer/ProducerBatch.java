@@ -53,7 +53,7 @@ final class ProducerBatch {
     /** Whether the encoded bytes use outdated sequence numbers or an outdated codec. */
     private boolean outdated;
 
-    /** @param sizeExpected the estimated size in bytes */
+    /** Creates an empty batch. Both sizes are in bytes; {@code sizeExpected} only sets the initial capacity. */
     ProducerBatch(
             int sizeMax,
             int sizeExpected,
@@ -156,7 +156,7 @@ final class ProducerBatch {
             return before;
         }
         if (before != null) {
-            builder = unpacked(before);
+            builder = toBuilder(before);
             encoded = null;
             outdated = false;
         }
@@ -168,7 +168,7 @@ final class ProducerBatch {
         return bytes;
     }
 
-    private RecordBatchBuilder unpacked(Bytes batch) {
+    private RecordBatchBuilder toBuilder(Bytes batch) {
         RecordBatchBuilder records = new RecordBatchBuilder(sizeMax);
         for (StoredRecord record : RecordBatch.at(batch, 0).records()) {
             append(records, record);
@@ -211,7 +211,7 @@ final class ProducerBatch {
 
     void acknowledge(String topic, ProduceResponse response) {
         long offset = response.getBaseOffset();
-        FlushPolicy.When flush = flushOf(response);
+        FlushPolicy.When flush = flushPolicyOf(response);
         int duplicates = 0;
         for (int index = 0; index < callbacks.size(); index++) {
             boolean duplicate = duplicates < response.getDuplicatesCount()
@@ -223,7 +223,7 @@ final class ProducerBatch {
         }
     }
 
-    private static FlushPolicy.When flushOf(ProduceResponse response) {
+    private static FlushPolicy.When flushPolicyOf(ProduceResponse response) {
         return switch (response.getFlushPolicy()) {
             case COMMIT -> FlushPolicy.When.COMMIT;
             case INTERVAL -> FlushPolicy.When.INTERVAL;

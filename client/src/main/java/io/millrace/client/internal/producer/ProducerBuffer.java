@@ -23,14 +23,14 @@ final class ProducerBuffer {
     /**
      * Reserves space if that is possible without waiting.
      *
-     * @param what the subject of the error message
+     * @param subject "A record" or "An atomic batch", for the error message
      * @throws MillraceException MESSAGE_TOO_LARGE if the bytes can never fit
      */
-    boolean tryAcquire(String what, long bytes) throws InterruptedException {
+    boolean tryAcquire(String subject, long bytes) throws InterruptedException {
         if (bytes > capacityBytes) {
             throw new MillraceException(
                     ErrorCode.MESSAGE_TOO_LARGE,
-                    what + " of " + bytes + " bytes does not fit into the producer's buffer of " + capacityBytes
+                    subject + " of " + bytes + " bytes does not fit into the producer's buffer of " + capacityBytes
                             + " bytes (bufferBytesMax)",
                     errorMetadata(bytes));
         }

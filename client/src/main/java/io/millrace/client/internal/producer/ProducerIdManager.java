@@ -12,35 +12,35 @@ import org.jspecify.annotations.Nullable;
  * The producer id that the cluster assigned to a producer. It is requested when the first batch is sent. Thread-safe.
  */
 final class ProducerIdManager {
-    private final RetryingCaller calls;
+    private final RetryingCaller caller;
     private final Duration attemptTimeout;
     private @Nullable CompletableFuture<Long> id;
 
-    ProducerIdManager(RetryingCaller calls, Duration attemptTimeout) {
-        this.calls = calls;
+    ProducerIdManager(RetryingCaller caller, Duration attemptTimeout) {
+        this.caller = caller;
         this.attemptTimeout = attemptTimeout;
     }
 
     /**
      * Returns the producer id, and requests one if necessary. After a failure, the next call sends a new request.
      *
-     * @param exhausted an id that can no longer be used; if it is the current id, a new one is requested
+     * @param exhaustedId an id that can no longer be used; if it is the current id, a new one is requested
      * @param timeout the timeout of a new request; it does not apply to a request that is already in flight
      */
-    CompletableFuture<Long> get(long exhausted, Duration timeout) {
+    CompletableFuture<Long> get(long exhaustedId, Duration timeout) {
         CompletableFuture<Long> request = new CompletableFuture<>();
         synchronized (this) {
             CompletableFuture<Long> current = id;
             if (current != null
                     && !current.isCompletedExceptionally()
-                    && !(current.isDone() && current.join() == exhausted)) {
+                    && !(current.isDone() && current.join() == exhaustedId)) {
                 return current;
             }
             id = request;
         }
         Futures.onComplete(
                 // Safe to retry: a lost response only wastes an id.
-                calls.call(new RetryingCaller.Request<>(
+                caller.call(new RetryingCaller.Request<>(
                         MessageServiceGrpc.getInitProducerMethod(),
                         InitProducerRequest.getDefaultInstance(),
                         RetryingCaller.Route.AnyBroker.ANY,

@@ -14,9 +14,9 @@ final class SendCallbacks {
      * records still run.
      */
     static void complete(
-            SendCallback callback, @Nullable RecordMetadata position, @Nullable MillraceException failure) {
+            SendCallback callback, @Nullable RecordMetadata metadata, @Nullable MillraceException failure) {
         try {
-            callback.onCompletion(position, failure);
+            callback.onCompletion(metadata, failure);
         } catch (RuntimeException | Error e) {
             Thread thread = Thread.currentThread();
             thread.getUncaughtExceptionHandler().uncaughtException(thread, e);

@@ -93,7 +93,7 @@ final class SendWindow {
     private final int inFlightMax;
     private final boolean stopOnFailure;
     private final SequenceTracker sequences;
-    private final ArrayDeque<ProducerBatch> closed = new ArrayDeque<>();
+    private final ArrayDeque<ProducerBatch> queued = new ArrayDeque<>();
     /**
      * The batches in send order. It exceeds {@code inFlightMax} only after a split, and then only the first
      * {@code inFlightMax} are sent.
@@ -113,7 +113,7 @@ final class SendWindow {
 
     private boolean fenced;
 
-    /** @param stopOnFailure whether to stop sending the batches behind a permanently failed batch */
+    /** Creates an empty window. With {@code stopOnFailure}, no batch is sent behind a permanently failed one. */
     SendWindow(int inFlightMax, boolean stopOnFailure, SequenceTracker sequences) {
         this.inFlightMax = inFlightMax;
         this.stopOnFailure = stopOnFailure;
@@ -121,17 +121,17 @@ final class SendWindow {
     }
 
     void add(ProducerBatch batch) {
-        closed.add(batch);
+        queued.add(batch);
     }
 
     /** Returns whether no batch is queued or in the window. */
     boolean isEmpty() {
-        return closed.isEmpty() && window.isEmpty();
+        return queued.isEmpty() && window.isEmpty();
     }
 
     /** Returns whether another closed batch could be sent immediately. */
     boolean hasCapacity() {
-        return closed.isEmpty() && window.size() < inFlightMax;
+        return queued.isEmpty() && window.size() < inFlightMax;
     }
 
     /** Returns the next batch to send and marks it as in flight, or returns null if none can be sent now. */
@@ -150,7 +150,7 @@ final class SendWindow {
             }
             first &= send.state == State.COMPLETED;
         }
-        ProducerBatch batch = window.size() < inFlightMax ? closed.poll() : null;
+        ProducerBatch batch = window.size() < inFlightMax ? queued.poll() : null;
         if (batch == null) {
             return null;
         }
@@ -173,7 +173,7 @@ final class SendWindow {
                 ? new Reply<>(reply.message(), reply.retries() + 1, reply.possiblyDuplicated())
                 : reply;
         send.state = State.COMPLETED;
-        settle();
+        resolveFailures();
     }
 
     /**
@@ -191,13 +191,13 @@ final class SendWindow {
         } else {
             adaptOrFail(send);
         }
-        settle();
+        resolveFailures();
     }
 
     /** Immediately fails all incomplete batches. */
     void abandon() {
-        closed.forEach(batch -> window.add(new BatchSend(batch)));
-        closed.clear();
+        queued.forEach(batch -> window.add(new BatchSend(batch)));
+        queued.clear();
         for (BatchSend send : window) {
             if (send.state != State.COMPLETED) {
                 // A batch cannot have been written if one of its predecessors definitely was not.
@@ -237,7 +237,7 @@ final class SendWindow {
                         || failure.errorCode() == ErrorCode.UNKNOWN_PRODUCER);
     }
 
-    private void settle() {
+    private void resolveFailures() {
         completeFailedHead();
         if (sequenceGap) {
             bumpEpochIfDrained();
@@ -377,8 +377,8 @@ final class SendWindow {
             send.state = State.COMPLETED;
             return;
         }
-        int at = window.indexOf(send);
-        window.remove(at);
-        window.addAll(at, halves.stream().map(BatchSend::new).toList());
+        int index = window.indexOf(send);
+        window.remove(index);
+        window.addAll(index, halves.stream().map(BatchSend::new).toList());
     }
 }

@@ -57,9 +57,9 @@ final class TopicAccumulator {
     }
 
     /**
-     * Chooses a partition as Kafka does. A record with a key goes by the key's hash. Records without a key fill one
-     * batch per partition in turn (KIP-480). The previous partition's batch is closed at the switch, because it would
-     * otherwise wait a full round for the little that still fits.
+     * Chooses a partition as Kafka does. The key's hash determines the partition of a record with a key. Records
+     * without a key fill one batch per partition in turn (KIP-480). The previous partition's batch is closed at the
+     * switch, because it would otherwise stay open until this partition is chosen again.
      *
      * @param bytes the size of the record in a batch of its own
      */

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 final class TopicCreationWait {
     private static final Logger LOG = LoggerFactory.getLogger(TopicCreationWait.class);
 
-    private final String name;
+    private final String topic;
     private final Duration timeout;
     private final RetryPolicy retryPolicy;
     private final Timers timers;
@@ -30,8 +30,8 @@ final class TopicCreationWait {
     private final AtomicInteger retries = new AtomicInteger();
     private volatile boolean written;
 
-    TopicCreationWait(String name, Duration timeout, RetryPolicy retryPolicy, Timers timers, RandomGenerator random) {
-        this.name = name;
+    TopicCreationWait(String topic, Duration timeout, RetryPolicy retryPolicy, Timers timers, RandomGenerator random) {
+        this.topic = topic;
         this.timeout = timeout;
         this.retryPolicy = retryPolicy;
         this.timers = timers;
@@ -63,12 +63,12 @@ final class TopicCreationWait {
     CompletableFuture<Boolean> backOff() {
         int count = retries.incrementAndGet();
         if (count == 1) {
-            LOG.warn("Topic '{}' does not exist; waiting up to {} ms for it to be created", name, timeout.toMillis());
+            LOG.warn("Topic '{}' does not exist; waiting up to {} ms for it to be created", topic, timeout.toMillis());
         }
         CompletableFuture<Boolean> elapsed = new CompletableFuture<>();
-        Duration pause = retryPolicy.backoff(count, random);
-        timers.schedule(pause, () -> elapsed.complete(true));
+        Duration delay = retryPolicy.backoff(count, random);
+        timers.schedule(delay, () -> elapsed.complete(true));
         // Closing the client cancels its timers. The fallback timeout lets a waiting send notice that.
-        return elapsed.completeOnTimeout(true, pause.plusSeconds(1).toMillis(), TimeUnit.MILLISECONDS);
+        return elapsed.completeOnTimeout(true, delay.plusSeconds(1).toMillis(), TimeUnit.MILLISECONDS);
     }
 }

@@ -28,7 +28,7 @@ class HandledOffsetTrackerTest {
     }
 
     private long handled() {
-        return Objects.requireNonNull(offsets.handled().get(PARTITION));
+        return Objects.requireNonNull(offsets.handledOffsets().get(PARTITION));
     }
 
     @Test
@@ -84,7 +84,7 @@ class HandledOffsetTrackerTest {
         assertThat(handled()).isEqualTo(100);
         start(100);
         offsets.onSeek(PARTITION);
-        assertThat(offsets.handled()).isEmpty();
+        assertThat(offsets.handledOffsets()).isEmpty();
         assertThat(offsets.hasInProgress(PARTITION)).isTrue(); // a worker still holds the record
         offsets.initPosition(PARTITION, 0);
         assertThat(handled()).isZero();
