@@ -130,7 +130,7 @@ final class ProducerBatch {
         invalidateEncoding();
     }
 
-    /** Forces re-encoding before the next attempt. The batch must definitely not have been written. */
+    /** Causes re-encoding before the next attempt. The batch must definitely not have been written. */
     void invalidateEncoding() {
         outdated = encoded != null;
     }
