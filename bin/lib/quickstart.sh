@@ -387,10 +387,17 @@ make_fault_tolerant() {
   cli cluster voters list
 }
 
+# Whether 'millrace context use' has selected a cluster. The CLI's Contexts class defines the file.
+has_current_context() {
+  local dir="${XDG_CONFIG_HOME:-}"
+  case "$dir" in /*) ;; *) dir="${HOME:-}/.config" ;; esac
+  grep -qsE '^[[:space:]]*current[[:space:]=:]' "$dir/millrace/contexts.properties"
+}
+
 print_next_steps() {
   local id option="" where="" ports="" millrace
   millrace="$(printf %q "$0")"
-  if [ -n "${MILLRACE_BOOTSTRAP:-}" ] || [ "$(default_quickstart)" != "$data_dir" ]; then
+  if [ -n "${MILLRACE_BOOTSTRAP:-}" ] || has_current_context || [ "$(default_quickstart)" != "$data_dir" ]; then
     option=" --bootstrap-server $(bootstrap)"
   fi
   [ "$data_dir" = "$STATE_DIR/data" ] || where=" --data-dir $(printf %q "$data_dir")"

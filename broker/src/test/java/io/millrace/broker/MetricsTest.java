@@ -112,7 +112,7 @@ class MetricsTest extends SingleBrokerTestBase {
                 .toList();
         assertThat(rows).hasSizeGreaterThan(30);
 
-        List<String> documented = Files.readAllLines(ROOT.resolve("docs/metrics.md")).stream()
+        List<String> documented = Files.readAllLines(ROOT.resolve("docs/reference/metrics.md")).stream()
                 .filter(line -> line.startsWith("| `millrace_"))
                 .toList();
 

@@ -2,6 +2,7 @@ package io.millrace.cli;
 
 import io.millrace.cli.admin.BrokerCommands;
 import io.millrace.cli.admin.ClusterCommand;
+import io.millrace.cli.admin.ContextCommands;
 import io.millrace.cli.admin.GroupCommands;
 import io.millrace.cli.admin.LauncherCommands;
 import io.millrace.cli.admin.TopicCommands;
@@ -84,7 +85,8 @@ public final class MillraceCli implements Runnable {
         throw new ParameterException(spec.commandLine(), "missing command");
     }
 
-    static CommandLine commandLine(Console console) {
+    /** Builds the tree of all commands. */
+    public static CommandLine commandLine(Console console) {
         CommandLine commandLine = new CommandLine(new MillraceCli())
                 .addSubcommand(new LauncherCommands.Quickstart())
                 .addSubcommand(BrokerCommands.commandLine(console))
@@ -95,6 +97,8 @@ public final class MillraceCli implements Runnable {
                 .addSubcommand(new ConsumeCommand(console))
                 .addSubcommand(ClusterCommand.commandLine(console))
                 .addSubcommand(new BenchCommand(console))
+                .addSubcommand(ContextCommands.commandLine(console))
+                .addSubcommand(new CompletionCommand(console))
                 .addSubcommand(new WaitReadyCommand(console))
                 .addSubcommand(new WaitLeadersCommand(console));
         setVersion(commandLine);

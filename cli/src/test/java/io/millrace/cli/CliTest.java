@@ -172,7 +172,8 @@ class CliTest {
                 .contains("cluster fake: WARNING")
                 .anyMatch(line -> line.matches("1 +up, controller +1 +3 +0 +7 +3 GiB +127.0.0.1:[0-9]+"))
                 .anyMatch(line -> line.matches("3 +down( +-){5} +127.0.0.1:[0-9]+"))
-                .anyMatch(line -> line.matches("TOPIC +PARTITIONS +LED +ON 1 +ON 2 +ON 3"))
+                .anyMatch(line -> line.matches("TOPIC +PARTITIONS +ONLINE +BROKER 1 +BROKER 2 +BROKER 3"))
+                .anyMatch(line -> line.contains("BROKER N: leaders/replicas"))
                 .anyMatch(line -> line.matches("orders +2 +2 +1/2 +1/2 +0/2"))
                 .contains("  broker 3: cannot be reached", "  -> Start it.")
                 .anyMatch(line -> line.matches("WARNING BROKER_DOWN, for [0-9]+ h"));
@@ -274,6 +275,51 @@ class CliTest {
         assertThat(bad.status()).isEqualTo(1);
         assertThat(bad.err()).contains("1 record acknowledged").contains("stopped at line 2: it has no key separator");
         assertThat(cluster.values("pairs", 0)).containsExactly("1\t2", "", "1");
+    }
+
+    @Test
+    void headersAreAddedToEveryRecordInOrder() {
+        cluster.createTopic("tagged", 1);
+        run("a\nb\n".getBytes(UTF_8), "produce", "tagged", "--header", "k=x=y", "-H", "empty=", "-H", "k=2");
+
+        assertThat(run("consume", "tagged", "-e", "--format", "%h %v\\n").out())
+                .isEqualTo("k=x=y,empty=,k=2 a\nk=x=y,empty=,k=2 b\n");
+        assertThat(run("consume", "tagged", "-e", "--format", "json").out())
+                .contains("\"headers\":[{\"key\":\"k\",\"value\":\"x=y\"},");
+    }
+
+    @Test
+    void resetOffsetsSelectsPartitionsAndWholeTopics() {
+        cluster.createTopic("events", 2);
+        cluster.createTopic("orders", 3);
+
+        assertThat(run("group", "reset-offsets", "g", "--to", "7", "-t", "orders:1", "-t", "events", "-t", "events:0")
+                        .out())
+                .isEqualTo(
+                        """
+                        TOPIC   PARTITION  BEFORE  AFTER
+                        events  0          -       7
+                        events  1          -       7
+                        orders  1          -       7
+                        """);
+    }
+
+    @Test
+    void benchRunsWithoutAWarmUp() {
+        cluster.createTopic("load", 1);
+        Result result = run("bench", "load", "--warm-up", "0", "--duration", "100ms", "--rate", "100");
+        assertThat(result.status()).as(result.err()).isZero();
+    }
+
+    @Test
+    void completionScriptCompletesSubcommands(@TempDir Path directory) throws Exception {
+        Path script = Files.writeString(directory.resolve("completion"), run("completion").out());
+        String complete = "source \"$0\"; COMP_WORDS=(millrace topic cr); COMP_CWORD=2; COMP_LINE='millrace topic cr';"
+                + " _complete_millrace; echo \"${COMPREPLY[@]}\"";
+        Process bash = new ProcessBuilder("bash", "-c", complete, script.toString()).start();
+
+        assertThat(new String(bash.getInputStream().readAllBytes(), UTF_8)).isEqualTo("create\n");
+        assertThat(script).content().contains("--bootstrap-server").doesNotContain("wait-ready");
     }
 
     @Test
@@ -595,6 +641,16 @@ class CliTest {
             {"produce", "x", "--partition", "-1"},
             {"produce", "x", "--key-separator", "\\q"},
             {"cluster", "rebalance-replicas", "--stop", "--dry-run"},
+            {"produce", "x", "--header", "no-value"},
+            {"produce", "x", "--header", "=no-key"},
+            {"group", "reset-offsets", "readers", "--to", "0", "--topic", "orders:x"},
+            {"bench", "x", "--duration", "0"},
+            {"context"},
+            {"context", "use"},
+            {"context", "use", "prod", "--none"},
+            {"context", "add", "prod"},
+            {"context", "add", "a b", "-b", "host:1"},
+            {"context", "add", "prod", "-b", "host:port"},
             {"quickstart", "--file", "x"},
         }) {
             Result result = run(args);

@@ -46,11 +46,14 @@ import io.millrace.protocol.v1.ListOffsetsResponse;
 import io.millrace.protocol.v1.ListTopicsRequest;
 import io.millrace.protocol.v1.ListTopicsResponse;
 import io.millrace.protocol.v1.MessageServiceGrpc;
+import io.millrace.protocol.v1.OffsetReset;
 import io.millrace.protocol.v1.Partition;
 import io.millrace.protocol.v1.PartitionState;
 import io.millrace.protocol.v1.ProduceStreamRequest;
 import io.millrace.protocol.v1.ProduceStreamResponse;
 import io.millrace.protocol.v1.ReassignmentPlan;
+import io.millrace.protocol.v1.ResetOffsetsRequest;
+import io.millrace.protocol.v1.ResetOffsetsResponse;
 import io.millrace.protocol.v1.Topic;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -187,6 +190,22 @@ public final class FakeBroker {
     }
 
     private final class FakeGroupService extends GroupServiceGrpc.GroupServiceImplBase {
+        /** Echoes the listed partitions with the requested offset, and commits nothing. */
+        @Override
+        public void resetOffsets(ResetOffsetsRequest request, StreamObserver<ResetOffsetsResponse> observer) {
+            ResetOffsetsResponse.Builder response = ResetOffsetsResponse.newBuilder();
+            for (var topic : request.getPartitionsList()) {
+                for (int partition : topic.getPartitionsList()) {
+                    response.addOffsets(OffsetReset.newBuilder()
+                            .setTopic(topic.getTopic())
+                            .setPartition(partition)
+                            .setAfter(request.getOffset()));
+                }
+            }
+            observer.onNext(response.build());
+            observer.onCompleted();
+        }
+
         @Override
         public void heartbeat(HeartbeatRequest request, StreamObserver<HeartbeatResponse> observer) {
             respond(observer, () -> cluster.groups().heartbeat(request));

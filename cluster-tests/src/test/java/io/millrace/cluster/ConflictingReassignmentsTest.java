@@ -50,7 +50,7 @@ class ConflictingReassignmentsTest {
             assertThat(inProgress.at("/moves/0/cause").asText()).isEqualTo("REQUESTED");
             for (String command : List.of("drain", "decommission")) {
                 assertThat(succeeds(cluster, "broker", command, "4", "--dry-run"))
-                        .contains("broker 4 is draining", "CARRIES");
+                        .contains("broker 4 is draining", "LOAD");
             }
             assertThat(succeeds(cluster, "topic", "reassign", "big:0", "--to", "2", "--no-wait", "--replace"))
                     .contains("replacing the reassignment to 4");
@@ -64,7 +64,7 @@ class ConflictingReassignmentsTest {
             ProcessCluster.await("the drain reports why it is blocked", () -> read(directory.resolve("drain.out.err"))
                     .contains(blockedReason));
             assertThat(succeeds(cluster, "cluster", "status"))
-                    .contains("draining: 1 left", "the drain of broker 3 waits: " + blockedReason);
+                    .contains("draining: 1 left", "the drain of broker 3 is blocked: " + blockedReason);
             cluster.start(3);
             assertThat(ProcessCluster.awaitExit(drain)).isZero();
             assertThat(succeeds(cluster, "broker", "list")).contains("up, drained");

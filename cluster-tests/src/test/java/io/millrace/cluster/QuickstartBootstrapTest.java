@@ -23,6 +23,7 @@ class QuickstartBootstrapTest {
             """
             #!/usr/bin/env bash
             case "$*" in
+              *'context list') echo "${MILLRACE_BOOTSTRAP:-none}" ;;
               *broker.Main*) touch "$JAVA_HOME/$$.up"; while sleep 1; do :; done ;;
               *wait-ready*)
                 for a; do
@@ -30,7 +31,7 @@ class QuickstartBootstrapTest {
                 done ;;
               *--json) echo '{"highWatermark":0}' ;;
               *'describe quickstart --bootstrap-server'*) echo "${!#}" ;;
-              *'describe quickstart') echo "${MILLRACE_BOOTSTRAP:-none}" ;;
+              *'describe quickstart') echo "${MILLRACE_BOOTSTRAP:-${MILLRACE_QUICKSTART_BOOTSTRAP:-none}}" ;;
             esac
             """;
     private static final String DESCRIBE = "bin/millrace topic describe quickstart";
@@ -77,6 +78,20 @@ class QuickstartBootstrapTest {
     }
 
     @Test
+    void quickstartDoesNotOverrideTheCurrentContextButItsPrintedCommandsDo() throws Exception {
+        Path contexts = Files.createDirectories(home.resolve("config/millrace")).resolve("contexts.properties");
+        Files.writeString(contexts, "current=prod\nprod.bootstrap-server=prod:9092\n");
+
+        List<String> printed = quickstart("data", 701);
+
+        assertThat(shell("bin/millrace context list")).as("$MILLRACE_BOOTSTRAP").containsExactly("none");
+        assertThat(printed)
+                .filteredOn(line -> line.matches(" .*bin/millrace (produce|consume|topic) .*"))
+                .hasSize(3)
+                .allMatch(line -> line.contains("--bootstrap-server " + FIRST));
+    }
+
+    @Test
     void stopFindsRemainingBrokersAfterOneDirectoryIsDeleted() throws Exception {
         shell(
                 "bin/millrace quickstart --data-dir data --brokers 5 --base-port 701 --http-base-port 711 --cluster-base-port 721");
@@ -116,6 +131,7 @@ class QuickstartBootstrapTest {
                 .redirectOutput(output.toFile());
         builder.environment().keySet().removeIf(name -> name.startsWith("MILLRACE_"));
         builder.environment().put("MILLRACE_SKIP_BUILD", "1");
+        builder.environment().put("XDG_CONFIG_HOME", home.resolve("config").toString());
         builder.environment().put("JAVA_HOME", home.resolve("jdk").toString());
         int exitCode = ProcessCluster.awaitExit(builder.start());
         assertThat(exitCode).as("%s%n%s", command, Files.readString(output)).isZero();

@@ -19,6 +19,7 @@ import java.io.PrintStream;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
 /** Tests the CLI, the HTTP API and the Java client against one in-process cluster of three brokers. */
@@ -43,6 +45,9 @@ class CliWithBrokersTest {
 
     private static EmbeddedCluster cluster;
     private static MillraceClient client;
+
+    @TempDir
+    private static Path configHome;
 
     private record Output(String out, String err) {}
 
@@ -142,6 +147,19 @@ class CliWithBrokersTest {
     }
 
     @Test
+    void resettingOnePartitionLeavesTheOthers() {
+        String consume = "consume replay --group replay --until-end";
+        cli("topic create replay -p 2");
+        produce("replay -p 0", "a\n");
+        produce("replay -p 1", "b\n");
+        assertThat(cli(consume).out().lines()).hasSize(2);
+
+        cli("group reset-offsets replay --topic replay:1 --to earliest");
+
+        assertThat(cli(consume).out()).isEqualTo("b\n");
+    }
+
+    @Test
     void untilEndDoesNotWaitForOtherGroupMembers() {
         cli("topic create shared -p 2");
         produce("shared -p 0", "a\n");
@@ -165,6 +183,7 @@ class CliWithBrokersTest {
         convention.check("create-topic", created);
         produce("json", "a\n");
         cli("consume json --group json --until-end");
+        cli("context add json -b " + cluster.bootstrap());
         List<String> commands = List.of(
                 "topic create json-cli",
                 "topic alter json-cli -s retention.ms=-1",
@@ -175,6 +194,7 @@ class CliWithBrokersTest {
                 "cluster",
                 "cluster status",
                 "cluster voters list",
+                "context list",
                 "broker list",
                 "broker config describe",
                 "broker config describe --broker 1",
@@ -288,7 +308,7 @@ class CliWithBrokersTest {
                 new ByteArrayInputStream(in.getBytes(UTF_8)),
                 out,
                 new PrintStream(err, true, UTF_8),
-                Map.of("MILLRACE_BOOTSTRAP", cluster.bootstrap()),
+                Map.of("MILLRACE_BOOTSTRAP", cluster.bootstrap(), "XDG_CONFIG_HOME", configHome.toString()),
                 false);
         int status = MillraceCli.run(console, command.split(" "));
         assertThat(status).as("%s: %s", command, err.toString(UTF_8)).isZero();

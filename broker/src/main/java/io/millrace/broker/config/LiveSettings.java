@@ -137,7 +137,7 @@ public final class LiveSettings implements Supplier<BrokerSettings>, BrokerConfi
     }
 
     /** Returns whether the setting with this full key can be changed at runtime. */
-    static boolean isLive(String key) {
+    public static boolean isLive(String key) {
         return key.startsWith(ROOT + ".") && LIVE.contains(key.substring(ROOT.length() + 1));
     }
 

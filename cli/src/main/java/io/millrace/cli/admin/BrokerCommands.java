@@ -72,7 +72,7 @@ public final class BrokerCommands implements Callable<Integer> {
         }
 
         static String table(List<BrokerListing> brokers) {
-            Table table = new Table("BROKER", "CLIENT", "STATE", "RACK", "REPLICAS", "LEADERS", "MOVING", "METADATA");
+            Table table = new Table("BROKER", "ADDRESS", "STATE", "RACK", "REPLICAS", "LEADERS", "REASSIGNING", "METADATA");
             for (BrokerListing broker : brokers) {
                 table.row(
                         broker.id(),
@@ -82,7 +82,7 @@ public final class BrokerCommands implements Callable<Integer> {
                         broker.replicas(),
                         broker.leaders(),
                         broker.reassigning(),
-                        broker.metadataVoter() ? "votes" : "-");
+                        broker.metadataVoter() ? "voter" : "-");
             }
             return table.toString();
         }

@@ -45,7 +45,7 @@ public final class ClusterCommand extends ClientCommand {
     }
 
     private static String table(ClusterDescription cluster) {
-        Table table = new Table("BROKER", "CLIENT", "HTTP", "STATE");
+        Table table = new Table("BROKER", "ADDRESS", "HTTP", "STATE");
         for (BrokerDescription broker : cluster.brokers()) {
             boolean isController = cluster.controllerId().equals(OptionalInt.of(broker.id()));
             String state = (broker.alive() ? "up" : "down") + (isController ? ", controller" : "");
@@ -58,7 +58,8 @@ public final class ClusterCommand extends ClientCommand {
             name = "rebalance-leaders",
             mixinStandardHelpOptions = true,
             description =
-                    "Balance partition leaders across the brokers by count and load. All leadership transfers start at once.")
+                    "Balance partition leaders across the brokers by count and load. All leadership transfers start at once.",
+            footer = {"", "Load is relative to the mean of all brokers, which is 100 %%."})
     static final class RebalanceLeaders extends ClientCommand {
         @Option(names = "--dry-run", description = "Show the planned leadership transfers without starting them.")
         private boolean dryRun;
@@ -80,7 +81,7 @@ public final class ClusterCommand extends ClientCommand {
                             transfer.from(),
                             transfer.to(),
                             transfer.reason()));
-            Table brokers = new Table("BROKER", "CARRIES", "AFTERWARDS");
+            Table brokers = new Table("BROKER", "LOAD BEFORE", "LOAD AFTER");
             plan.brokers()
                     .forEach(load ->
                             brokers.row(load.brokerId(), Text.percent(load.before()), Text.percent(load.after())));
@@ -97,7 +98,8 @@ public final class ClusterCommand extends ClientCommand {
             description =
                     "Balance replicas across the brokers by count, write rate and size, relative to each broker's capacity."
                             + " Use it after adding a broker. Replicas move a few at a time; follow the progress with"
-                            + " 'millrace broker list'.")
+                            + " 'millrace broker list'.",
+            footer = {"", "Load is relative to the mean of all brokers, which is 100 %%."})
     static final class RebalanceReplicas extends ClientCommand {
         @Option(names = "--dry-run", description = "Show the planned reassignments without starting them.")
         private boolean dryRun;

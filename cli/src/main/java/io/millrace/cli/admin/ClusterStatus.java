@@ -29,6 +29,10 @@ import java.util.stream.IntStream;
 /** A snapshot of the cluster's health, merged from the reports of all brokers. It can be rendered as text or JSON. */
 final class ClusterStatus {
     private static final int AFFECTED_SHOWN = 5;
+    private static final String BROKERS_LEGEND =
+            "(MAX LAG: log entries by which the slowest follower is behind this broker's leaders)\n";
+    private static final String TOPICS_LEGEND =
+            "(ONLINE: partitions that have a leader; BROKER N: leaders/replicas on that broker)\n";
 
     private final ClusterDescription cluster;
     private final Map<Integer, BrokerListing> listings = new TreeMap<>();
@@ -132,10 +136,10 @@ final class ClusterStatus {
                 .append(": ")
                 .append(status())
                 .append("\n\n");
-        text.append(brokers());
+        text.append(brokers()).append(BROKERS_LEGEND);
         text.append(BrokerCommands.blockedDrains(List.copyOf(listings.values())));
         if (!topics.isEmpty()) {
-            text.append("\n").append(partitions());
+            text.append("\n").append(partitions()).append(TOPICS_LEGEND);
         }
         problems.forEach(problem -> text.append("\n").append(format(problem)));
         return text.toString();
@@ -155,7 +159,7 @@ final class ClusterStatus {
 
     private Table brokers() {
         Table table =
-                new Table("BROKER", "STATE", "LEADS", "REPLICAS", "UNDER-REPLICATED", "LAG", "DISK FREE", "CLIENT");
+                new Table("BROKER", "STATE", "LEADERS", "REPLICAS", "UNDER-REPLICATED", "MAX LAG", "DISK FREE", "ADDRESS");
         for (BrokerDescription broker : cluster.brokers()) {
             boolean isController = cluster.controllerId().equals(OptionalInt.of(broker.id()));
             BrokerHealth report = health.get(broker.id());
@@ -185,8 +189,8 @@ final class ClusterStatus {
 
     /** Returns a table of how many partitions of each topic each broker leads and hosts. */
     private Table partitions() {
-        List<String> header = new ArrayList<>(List.of("TOPIC", "PARTITIONS", "LED"));
-        cluster.brokers().forEach(broker -> header.add("ON " + broker.id()));
+        List<String> header = new ArrayList<>(List.of("TOPIC", "PARTITIONS", "ONLINE"));
+        cluster.brokers().forEach(broker -> header.add("BROKER " + broker.id()));
         Table table = new Table(header.toArray(String[]::new));
         for (TopicDescription topic : topics) {
             List<Object> row = new ArrayList<>();

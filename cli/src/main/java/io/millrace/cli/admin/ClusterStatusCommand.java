@@ -23,7 +23,15 @@ import picocli.CommandLine.Option;
                 "Check the health of every broker. Shows leaders, replicas, lag, and any problems with advice on fixing them.",
         footer = {
             "",
-            "In the topic table, 1/3 in the column 'ON 2' means that broker 2 leads 1 of the 3 partitions that it hosts."
+            "Columns:",
+            "  LEADERS           partitions that the broker leads",
+            "  REPLICAS          partitions of which the broker has a replica",
+            "  UNDER-REPLICATED  partitions that it leads with a follower down or behind,",
+            "                    plus partitions without a leader",
+            "  MAX LAG           log entries by which its slowest follower is behind",
+            "  ONLINE            partitions of the topic that have a leader",
+            "  BROKER N          1/3 means that broker N leads 1 of the 3 partitions of",
+            "                    the topic that it hosts"
         })
 final class ClusterStatusCommand implements Runnable {
     /** The ANSI sequence that moves the cursor to the top left and clears the screen. */

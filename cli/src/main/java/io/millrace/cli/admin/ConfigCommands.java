@@ -94,14 +94,14 @@ final class ConfigCommands implements Runnable {
         }
 
         static Table settings(BrokerConfig config) {
-            Table table = new Table("SETTING", "VALUE", "ORIGIN", "LOCATION", "CHANGE");
+            Table table = new Table("SETTING", "VALUE", "SOURCE", "LOCATION", "DYNAMIC");
             for (BrokerConfig.Setting setting : config.settings()) {
                 table.row(
                         setting.key(),
                         setting.value(),
                         setting.source(),
                         setting.location().isEmpty() ? "-" : setting.location(),
-                        setting.dynamic() ? "live" : "restart");
+                        setting.dynamic() ? "yes" : "no");
             }
             return table;
         }
@@ -199,7 +199,7 @@ final class ConfigCommands implements Runnable {
         @ArgGroup(multiplicity = "1")
         private Scope scope = new Scope();
 
-        @Parameters(paramLabel = "NAME", arity = "1..*", description = "Which.")
+        @Parameters(paramLabel = "NAME", arity = "1..*", description = "Names of the settings.")
         private List<String> names = List.of();
 
         Unset(Console console) {

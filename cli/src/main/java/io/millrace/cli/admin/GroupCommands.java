@@ -146,7 +146,7 @@ public final class GroupCommands implements Runnable {
             Table table = new Table("MEMBER", "INSTANCE", "RACK", "PARTITIONS", "REVOKING");
             for (MemberDescription member : group.members()) {
                 table.row(
-                        member.memberId() + (member.disconnected() ? " (away)" : ""),
+                        member.memberId() + (member.disconnected() ? " (disconnected)" : ""),
                         orPlaceholder(member.instanceId()),
                         orPlaceholder(member.rack()),
                         names(member.assignment()),
@@ -228,7 +228,7 @@ public final class GroupCommands implements Runnable {
         @Option(
                 names = "--to",
                 required = true,
-                paramLabel = "PLACE",
+                paramLabel = "POSITION",
                 description =
                         "New position: 'earliest', 'latest', an offset, or a time such as 2026-11-21T08:30:00Z, which selects the"
                                 + " first record at or after it.")
@@ -236,8 +236,9 @@ public final class GroupCommands implements Runnable {
 
         @Option(
                 names = {"-t", "--topic"},
-                paramLabel = "TOPIC",
-                description = "Reset only this topic. Can be repeated. Default: all topics with committed offsets.")
+                paramLabel = "TOPIC[:PARTITION]",
+                description = "Reset only this topic, or only one partition, for example orders:0. Can be repeated."
+                        + " Default: all topics with committed offsets.")
         private List<String> topics = new ArrayList<>();
 
         @Option(names = "--dry-run", description = "Show the new offsets without committing them.")
@@ -246,6 +247,12 @@ public final class GroupCommands implements Runnable {
         /** The parsed value of {@code --to}. */
         private OffsetReset.Target target = OffsetReset.Target.End.EARLIEST;
 
+        /** The values of {@code --topic} that name a whole topic. */
+        private final List<String> wholeTopics = new ArrayList<>();
+
+        /** The values of {@code --topic} that name one partition. */
+        private final List<TopicPartition> partitions = new ArrayList<>();
+
         ResetOffsets(Console console) {
             super(console);
         }
@@ -253,11 +260,18 @@ public final class GroupCommands implements Runnable {
         @Override
         protected void validate() {
             target = target();
+            for (String text : topics) {
+                if (text.contains(":")) {
+                    partitions.add(parsePartition(text));
+                } else {
+                    wholeTopics.add(text);
+                }
+            }
         }
 
         @Override
         protected void run(MillraceClient client) {
-            List<OffsetReset> resets = client.admin().resetOffsets(group, topics, target, dryRun);
+            List<OffsetReset> resets = reset(client);
             if (resets.isEmpty()) {
                 throw new CliException("group '" + group
                         + "' has no committed offsets; check the group id, or select topics with --topic");
@@ -271,6 +285,20 @@ public final class GroupCommands implements Runnable {
                         reset.after());
             }
             console.print(table.toString());
+        }
+
+        private List<OffsetReset> reset(MillraceClient client) {
+            if (partitions.isEmpty()) {
+                return client.admin().resetOffsets(group, wholeTopics, target, dryRun);
+            }
+            List<TopicPartition> selected = new ArrayList<>(partitions);
+            for (String topic : wholeTopics) {
+                int count = client.partitions(topic);
+                for (int partition = 0; partition < count; partition++) {
+                    selected.add(new TopicPartition(topic, partition));
+                }
+            }
+            return client.admin().resetPartitionOffsets(group, selected, target, dryRun);
         }
 
         private OffsetReset.Target target() {

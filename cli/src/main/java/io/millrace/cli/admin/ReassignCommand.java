@@ -178,21 +178,11 @@ final class ReassignCommand extends ClientCommand {
         }
     }
 
-    private TopicPartition parsePartition(String text) {
-        int colon = text.lastIndexOf(':');
-        try {
-            return new TopicPartition(
-                    text.substring(0, Math.max(0, colon)), Integer.parseInt(text.substring(colon + 1)));
-        } catch (IllegalArgumentException e) {
-            throw usageError("invalid partition '" + text + "': expected TOPIC:PARTITION, for example orders:0", e);
-        }
-    }
-
     static String table(List<PartitionReassignment> inProgress) {
         if (inProgress.isEmpty()) {
             return "no reassignments in progress\n";
         }
-        Table table = new Table("PARTITION", "ON", "TO", "CAUSE", "BLOCKED BY");
+        Table table = new Table("PARTITION", "FROM", "TO", "CAUSE", "BLOCKED BY");
         inProgress.forEach(entry -> table.row(
                 entry.partition(),
                 ReassignmentPrinter.ids(entry.replicas()),

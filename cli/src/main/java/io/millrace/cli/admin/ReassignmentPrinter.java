@@ -46,7 +46,7 @@ final class ReassignmentPrinter {
     }
 
     static Table loadTable(List<ReplicaRebalancePlan.BrokerLoad> brokers) {
-        Table table = new Table("BROKER", "REPLICAS", "LEADERS", "IN/S", "SIZE", "CARRIES");
+        Table table = new Table("BROKER", "REPLICAS", "LEADERS", "WRITTEN/S", "SIZE", "LOAD");
         for (ReplicaRebalancePlan.BrokerLoad load : brokers) {
             ReplicaRebalancePlan.Load before = load.before();
             ReplicaRebalancePlan.Load after = load.after();

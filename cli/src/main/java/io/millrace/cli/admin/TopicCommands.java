@@ -46,21 +46,27 @@ public final class TopicCommands implements Runnable {
     /** Most topics have all their leaders within this time. After it, the command starts reporting progress. */
     private static final Duration LEADER_WAIT = Duration.ofSeconds(2);
 
+    /** A test checks the names against those that the controller accepts. */
     private static final String SETTINGS_HELP =
-            " Available settings:" + "%nflush.policy: commit (default), interval or os."
-                    + "%nflush.interval.ms: time between fsyncs with flush.policy=interval. Default: 1000."
-                    + "%nretention.ms, retention.bytes: age and size limits of each partition replica; -1 is unlimited."
-                    + " Default: the broker's setting."
-                    + "%nmax.message.bytes: maximum record size. Default: the broker's setting."
-                    + "%ncompression.types: comma-separated list of allowed codecs (none, gzip, snappy, lz4, zstd)."
-                    + " Default: all."
-                    + "%ncompression.type: codec for batches that the broker builds from plain records. Default: none."
-                    + "%ncompression.threshold.bytes: minimum batch size for that codec. Default: 1024."
-                    + "%nmin.insync.replicas: reject writes while fewer replicas are in sync. Default: 1."
-                    + "%nmessage.timestamp.after.max.ms: how far in the future a timestamp may be. Default: 3600000."
-                    + "%ndeduplication.window.ms, deduplication.window.records: skip a record if one with the same key and"
-                    + " value is within this window. Default: off (deduplication.window.ms=off)."
-                    + "%nThe broker configuration can change the flush, compression and deduplication defaults of new topics.";
+            """
+
+            SETTING                         DEFAULT   MEANING
+            flush.policy                    commit*   When to fsync: commit, interval or os
+            flush.interval.ms               1000*     Time between fsyncs, with interval
+            retention.ms                    broker's  Age limit of records; -1 is none
+            retention.bytes                 broker's  Size limit per replica; -1 is none
+            max.message.bytes               broker's  Maximum size of a record
+            min.insync.replicas             1         In-sync replicas needed for writes
+            message.timestamp.after.max.ms  3600000   How far ahead a timestamp may be
+            compression.types               all       Allowed codecs, comma-separated:
+                                                      none, gzip, snappy, lz4, zstd
+            compression.type                none*     Codec for batches built by the broker
+            compression.threshold.bytes     1024*     Minimum batch size for that codec
+            deduplication.window.ms         off*      Skip a record whose key and value
+                                                      were already written within this time
+            deduplication.window.records    off*      The same, within this many records
+
+            * The broker configuration can change this default for new topics.""";
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Spec
@@ -84,7 +90,7 @@ public final class TopicCommands implements Runnable {
                 "missing command: create, list, describe, alter, reassign, transfer-leader or delete");
     }
 
-    @Command(name = "create", mixinStandardHelpOptions = true, description = "Create a topic.")
+    @Command(name = "create", mixinStandardHelpOptions = true, description = "Create a topic.", footer = SETTINGS_HELP)
     static final class Create extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(
@@ -113,7 +119,7 @@ public final class TopicCommands implements Runnable {
         @Option(
                 names = {"-s", "--config"},
                 paramLabel = "NAME=VALUE",
-                description = "Set a topic setting. Can be repeated." + SETTINGS_HELP)
+                description = "Set a topic setting. Can be repeated. The settings are listed below.")
         private Map<String, String> settings = new LinkedHashMap<>();
 
         @Option(names = "--if-not-exists", description = "Do not fail if the topic already exists; leave it unchanged.")
@@ -158,7 +164,7 @@ public final class TopicCommands implements Runnable {
                 if (!ifNotExists || e.errorCode() != ErrorCode.TOPIC_ALREADY_EXISTS) {
                     throw e;
                 }
-                console.err().println("millrace: " + topic + " exists");
+                console.err().println("millrace: " + topic + " already exists");
                 if (json) {
                     TopicDescription existing = client.admin().describeTopic(topic);
                     console.print(Json.line(out -> write(out, existing)));
@@ -266,7 +272,8 @@ public final class TopicCommands implements Runnable {
     @Command(
             name = "alter",
             mixinStandardHelpOptions = true,
-            description = "Change a topic's settings or add partitions. No restart is needed.")
+            description = "Change a topic's settings or add partitions. No restart is needed.",
+            footer = SETTINGS_HELP)
     static final class Alter extends ClientCommand {
         @SuppressWarnings("NullAway.Init") // Set by picocli.
         @Parameters(paramLabel = "TOPIC", description = "Topic name.")
@@ -275,7 +282,7 @@ public final class TopicCommands implements Runnable {
         @Option(
                 names = {"-s", "--config"},
                 paramLabel = "NAME=VALUE",
-                description = "Change a topic setting. Can be repeated." + SETTINGS_HELP)
+                description = "Change a topic setting. Can be repeated. The settings are listed below.")
         private Map<String, String> settings = new LinkedHashMap<>();
 
         @Option(

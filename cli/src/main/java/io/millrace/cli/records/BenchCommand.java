@@ -78,8 +78,8 @@ public final class BenchCommand implements Callable<Integer> {
             names = {"-w", "--warm-up"},
             paramLabel = "TIME",
             defaultValue = "10s",
-            converter = ConnectionOptions.DurationConverter.class,
-            description = "How long to produce before the measurement starts. Default: 10s.")
+            converter = ConnectionOptions.DurationOrZeroConverter.class,
+            description = "How long to produce before the measurement starts; 0 skips the warm-up. Default: 10s.")
     private Duration warmUp;
 
     @Option(
@@ -142,10 +142,8 @@ public final class BenchCommand implements Callable<Integer> {
     }
 
     private void checkArguments() {
-        if (recordSize < 0 || rate < 0 || duration.isZero()) {
-            throw new ParameterException(
-                    spec.commandLine(),
-                    "--record-size and --rate must not be negative, and --duration must be positive");
+        if (recordSize < 0 || rate < 0) {
+            throw new ParameterException(spec.commandLine(), "--record-size and --rate must not be negative");
         }
     }
 

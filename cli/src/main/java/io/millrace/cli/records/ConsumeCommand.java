@@ -103,7 +103,7 @@ public final class ConsumeCommand implements Runnable {
 
     @Nullable @Option(
             names = {"-g", "--group"},
-            paramLabel = "NAME",
+            paramLabel = "GROUP",
             description = "Join this consumer group, resume at its committed offsets, and commit the printed records."
                     + " A new group starts at the earliest offset.")
     private String group;

@@ -16,12 +16,14 @@ import io.millrace.client.producer.ProducerRecord;
 import io.millrace.client.producer.ProducerSettings;
 import io.millrace.client.producer.ProducerStats;
 import io.millrace.protocol.Bytes;
+import io.millrace.protocol.record.Header;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -29,11 +31,13 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
 
 /** The {@code millrace produce} command, which sends each input line as a record. */
 @Command(
@@ -50,6 +54,7 @@ import picocli.CommandLine.Spec;
             "",
             "Examples:",
             "  seq 1000 | millrace produce numbers",
+            "  echo hello | millrace produce greetings --header source=shell",
             "  millrace produce orders --file orders.tsv --key-separator '\\t'"
         })
 public final class ProduceCommand implements Callable<Integer> {
@@ -95,11 +100,30 @@ public final class ProduceCommand implements Callable<Integer> {
                     "Send all records to this partition. Default: partition by key hash, and spread records without a key.")
     private Integer partition;
 
+    @Option(
+            names = {"-H", "--header"},
+            paramLabel = "KEY=VALUE",
+            converter = HeaderConverter.class,
+            description = "Add this header to every record. Can be repeated, also with the same key.")
+    private List<Header> headers = List.of();
+
     @Option(names = "--progress", description = "Show progress on stderr even if it is not a terminal.")
     private boolean progress;
 
     @Option(names = "--json", description = "Print the summary as JSON to stdout instead of as text to stderr.")
     private boolean json;
+
+    /** A converter for {@code KEY=VALUE}. The value may be empty or contain further equals signs. */
+    static final class HeaderConverter implements ITypeConverter<Header> {
+        @Override
+        public Header convert(String text) {
+            int equals = text.indexOf('=');
+            if (equals < 1) {
+                throw new TypeConversionException("'" + text + "' is not KEY=VALUE");
+            }
+            return new Header(text.substring(0, equals), Bytes.utf8(text.substring(equals + 1)));
+        }
+    }
 
     /** A failed line and its error. */
     private record LineFailure(long lineNumber, MillraceException failure) {}
@@ -256,6 +280,9 @@ public final class ProduceCommand implements Callable<Integer> {
             value = line.slice(at + separator.length, line.size());
         }
         ProducerRecord record = ProducerRecord.of(topic.name(), key, value);
+        for (Header header : headers) {
+            record = record.withHeader(header.key(), header.value());
+        }
         return partition == null ? record : record.withPartition(partition);
     }
 

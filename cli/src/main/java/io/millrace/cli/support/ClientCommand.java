@@ -1,6 +1,7 @@
 package io.millrace.cli.support;
 
 import io.millrace.client.MillraceClient;
+import io.millrace.protocol.TopicPartition;
 import java.time.Duration;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
@@ -52,6 +53,21 @@ public abstract class ClientCommand implements Runnable {
 
     public final ParameterException usageError(String problem, Throwable cause) {
         return new ParameterException(spec.commandLine(), problem, cause);
+    }
+
+    /**
+     * Parses {@code TOPIC:PARTITION}.
+     *
+     * @throws ParameterException if the text has another form
+     */
+    protected final TopicPartition parsePartition(String text) {
+        int colon = text.lastIndexOf(':');
+        try {
+            return new TopicPartition(
+                    text.substring(0, Math.max(0, colon)), Integer.parseInt(text.substring(colon + 1)));
+        } catch (IllegalArgumentException e) {
+            throw usageError("invalid partition '" + text + "': expected TOPIC:PARTITION, for example orders:0", e);
+        }
     }
 
     /**

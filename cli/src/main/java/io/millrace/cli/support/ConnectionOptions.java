@@ -4,6 +4,8 @@ import io.millrace.client.MillraceClient;
 import io.millrace.client.common.HostPort;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.CommandSpec;
@@ -14,7 +16,10 @@ import picocli.CommandLine.TypeConversionException;
 
 /** The options of every command that connects to a cluster. */
 public final class ConnectionOptions {
-    private static final String BOOTSTRAP_VARIABLE = "MILLRACE_BOOTSTRAP";
+    public static final String BOOTSTRAP_VARIABLE = "MILLRACE_BOOTSTRAP";
+    /** The addresses of a running quickstart cluster. Set by {@code bin/millrace}. */
+    private static final String QUICKSTART_VARIABLE = "MILLRACE_QUICKSTART_BOOTSTRAP";
+
     private static final String DEFAULT_BOOTSTRAP = "localhost:9092";
     /** How long to wait for a cluster that may still be starting before reporting the address as unreachable. */
     private static final Duration FIRST_CONTACT_TIMEOUT = Duration.ofSeconds(3);
@@ -26,9 +31,16 @@ public final class ConnectionOptions {
     @Nullable @Option(
             names = {"-b", "--bootstrap-server"},
             paramLabel = "HOST:PORT[,HOST:PORT]",
-            description = "Brokers to connect to first; one reachable broker is enough. Default: $MILLRACE_BOOTSTRAP,"
-                    + " then a running quickstart cluster, then localhost:9092.")
+            description = "Brokers to connect to first; one reachable broker is enough. Default: the first of"
+                    + " --context, $MILLRACE_BOOTSTRAP, the current context, a running quickstart cluster and"
+                    + " localhost:9092.")
     private String bootstrap;
+
+    @Option(
+            names = "--context",
+            paramLabel = "NAME",
+            description = "Connect to the cluster of this context; see 'millrace context --help'.")
+    private @Nullable String context;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.
     @Option(
@@ -53,14 +65,48 @@ public final class ConnectionOptions {
                 .build();
     }
 
+    /** Chooses the addresses. The contexts file is read only if it matters, so a corrupt one can be bypassed. */
     private List<HostPort> addresses(Console console) {
-        String variable = console.environment().getOrDefault(BOOTSTRAP_VARIABLE, "");
-        String chosen = bootstrap != null ? bootstrap : variable.isBlank() ? DEFAULT_BOOTSTRAP : variable;
+        Map<String, String> environment = console.environment();
+        if (bootstrap != null) {
+            return parseAddresses(command, "--bootstrap-server", bootstrap);
+        }
+        if (context != null) {
+            return Contexts.load(environment).addressesOf(context);
+        }
+        return fromVariable(environment, BOOTSTRAP_VARIABLE)
+                .or(() -> {
+                    Contexts contexts = Contexts.load(environment);
+                    return contexts.current().map(contexts::addressesOf);
+                })
+                .or(() -> fromVariable(environment, QUICKSTART_VARIABLE))
+                .orElseGet(() -> HostPort.parseList(DEFAULT_BOOTSTRAP));
+    }
+
+    private Optional<List<HostPort>> fromVariable(Map<String, String> environment, String name) {
+        String value = environment.getOrDefault(name, "");
+        return value.isBlank() ? Optional.empty() : Optional.of(parseAddresses(command, "$" + name, value));
+    }
+
+    /**
+     * Parses a comma-separated list of addresses.
+     *
+     * @param source the option or variable that the text comes from, for the error message
+     * @throws ParameterException if an address is invalid
+     */
+    public static List<HostPort> parseAddresses(CommandSpec command, String source, String text) {
         try {
-            return HostPort.parseList(chosen);
+            return HostPort.parseList(text);
         } catch (IllegalArgumentException e) {
-            String source = bootstrap != null ? "--bootstrap-server" : "$" + BOOTSTRAP_VARIABLE;
             throw new ParameterException(command.commandLine(), source + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** A converter like {@link DurationConverter} that also accepts zero. */
+    public static final class DurationOrZeroConverter implements ITypeConverter<Duration> {
+        @Override
+        public Duration convert(String text) {
+            return text.matches("0+(ms|s|m)?") ? Duration.ZERO : new DurationConverter().convert(text);
         }
     }
 

@@ -27,8 +27,8 @@ public final class ErrorFormatter {
             case CONNECTION_FAILED ->
                 message(failure).contains(HTTP_RESPONSE_HEX)
                         ? "this is an HTTP port; use the broker's client port (9092 by default)"
-                        : "check that the cluster is running, set the address with --bootstrap-server HOST:PORT, or start a local cluster with"
-                                + " 'millrace quickstart'";
+                        : "check that the cluster is running, set the address with --bootstrap-server HOST:PORT or"
+                                + " 'millrace context', or start a local cluster with 'millrace quickstart'";
             case UNKNOWN_TOPIC ->
                 "see 'millrace topic list', or create it with 'millrace topic create "
                         + failure.metadata().getOrDefault("topic", "TOPIC") + "'";

@@ -99,9 +99,9 @@ class BrokerAndReassignCommandsTest {
         assertThat(ConfigCommands.Describe.settings(config).toString())
                 .isEqualTo(
                         """
-                        SETTING                    VALUE  ORIGIN   LOCATION  CHANGE
-                        millrace.client.port       9093   FILE     b.conf:3  restart
-                        millrace.max-message-size  5      DEFAULT  -         live
+                        SETTING                    VALUE  SOURCE   LOCATION  DYNAMIC
+                        millrace.client.port       9093   FILE     b.conf:3  no
+                        millrace.max-message-size  5      DEFAULT  -         yes
                         """);
         assertThat(ConfigCommands.Describe.overrides(config, true))
                 .isEqualTo("no cluster-wide dynamic overrides are set\n");
@@ -130,7 +130,7 @@ class BrokerAndReassignCommandsTest {
         assertThat(filter.update("")).as("a brief election").isEmpty();
         assertThat(filter.update("no leader")).isEmpty();
         assertThat(filter.update("no leader")).contains("no leader");
-        assertThat(filter.update("no leader")).as("told").isEmpty();
+        assertThat(filter.update("no leader")).as("already reported").isEmpty();
         assertThat(filter.update("")).isEmpty();
         assertThat(filter.update("no leader")).isEmpty();
         assertThat(filter.update("no leader")).as("again").isPresent();
@@ -151,8 +151,8 @@ class BrokerAndReassignCommandsTest {
                                 List.of(3, 1),
                                 PartitionReassignment.Cause.DRAIN,
                                 "orders-1 has no leader"))))
-                .isEqualTo("PARTITION  ON   TO   CAUSE      BLOCKED BY\n" + "orders-0   1,2  1,3  requested  -\n"
-                        + "orders-1   2,1  3,1  drain      orders-1 has no leader\n");
+                .isEqualTo("PARTITION  FROM  TO   CAUSE      BLOCKED BY\n" + "orders-0   1,2   1,3  requested  -\n"
+                        + "orders-1   2,1   3,1  drain      orders-1 has no leader\n");
     }
 
     @Test
@@ -162,10 +162,10 @@ class BrokerAndReassignCommandsTest {
         assertThat(BrokerCommands.ListAll.table(brokers))
                 .isEqualTo(
                         """
-                        BROKER  CLIENT     STATE                 RACK  REPLICAS  LEADERS  MOVING  METADATA
-                        1       host:9092  up                    -     7         0        0       votes
-                        2       host:9092  up, draining: 3 left  -     3         0        0       votes
-                        3       host:9092  up, drained           -     0         0        0       votes
+                        BROKER  ADDRESS    STATE                 RACK  REPLICAS  LEADERS  REASSIGNING  METADATA
+                        1       host:9092  up                    -     7         0        0            voter
+                        2       host:9092  up, draining: 3 left  -     3         0        0            voter
+                        3       host:9092  up, drained           -     0         0        0            voter
                         """);
         assertThat(BrokerCommands.blockedDrains(brokers))
                 .isEqualTo("the drain of broker 2 is blocked: orders-0 has no leader\n");
@@ -237,7 +237,7 @@ class BrokerAndReassignCommandsTest {
                         PARTITION  FROM  TO   REASON
                         orders-0   1,2   1,3  broker 2 is draining
 
-                        BROKER  REPLICAS  LEADERS  IN/S                SIZE                CARRIES
+                        BROKER  REPLICAS  LEADERS  WRITTEN/S           SIZE                LOAD
                         2       1 -> 0    0        1.0 MiB -> 0.0 MiB  9.0 MiB -> 0.0 MiB  150 % -> 0 %
                         3       0 -> 1    0        0.0 MiB -> 1.0 MiB  0.0 MiB -> 9.0 MiB  0 % -> 150 %
                         """);

@@ -13,16 +13,16 @@ class RebalanceLeadersTest {
     @Test
     void planShowsReasonsAndResultingLoads() {
         LeaderRebalancePlan plan = new LeaderRebalancePlan(
-                List.of(new LeaderRebalancePlan.Transfer("orders", 3, 1, 2, "broker 1 carries too much")), LOADS);
+                List.of(new LeaderRebalancePlan.Transfer("orders", 3, 1, 2, "broker 1 is overloaded")), LOADS);
         assertThat(ClusterCommand.RebalanceLeaders.format(plan, true))
                 .isEqualTo(
                         """
                 would move 1 leader
                 PARTITION  FROM  TO  REASON
-                orders-3   1     2   broker 1 carries too much
-                BROKER  CARRIES  AFTERWARDS
-                1       150 %    100 %
-                2       0 %      100 %
+                orders-3   1     2   broker 1 is overloaded
+                BROKER  LOAD BEFORE  LOAD AFTER
+                1       150 %        100 %
+                2       0 %          100 %
                 """);
         assertThat(ClusterCommand.RebalanceLeaders.format(plan, false)).startsWith("moving 1 leader\n");
     }

@@ -36,7 +36,7 @@ class RebalanceReplicasTest {
                 PARTITION  FROM  TO   REASON
                 orders-3   1,4   2,4  broker 1 carries 150 % of the mean
 
-                BROKER  REPLICAS  LEADERS  IN/S                SIZE                CARRIES
+                BROKER  REPLICAS  LEADERS  WRITTEN/S           SIZE                LOAD
                 1       3 -> 2    2        5.0 MiB -> 3.0 MiB  9.0 MiB -> 6.0 MiB  150 % -> 100 %
                 2       1 -> 2    0        0.0 MiB -> 2.0 MiB  0.0 MiB -> 3.0 MiB  50 % -> 100 %
                 """);

@@ -391,4 +391,19 @@ public interface Admin {
      * @throws MillraceException GROUP_NOT_EMPTY, UNKNOWN_TOPIC, NO_LEADER, COORDINATOR_UNAVAILABLE, or a common error
      */
     List<OffsetReset> resetOffsets(String group, List<String> topics, OffsetReset.Target target, boolean dryRun);
+
+    /**
+     * Resets the committed offsets of individual partitions, for a consumer group that has no members.
+     *
+     * @param group the group's name
+     * @param partitions the partitions to reset; at least one
+     * @param target the new position
+     * @param dryRun if true, only computes the result and changes nothing
+     * @return the old and new offset of each partition
+     * @throws IllegalArgumentException if {@code partitions} is empty
+     * @throws MillraceException GROUP_NOT_EMPTY, UNKNOWN_TOPIC, UNKNOWN_PARTITION, NO_LEADER, COORDINATOR_UNAVAILABLE,
+     *     or a common error
+     */
+    List<OffsetReset> resetPartitionOffsets(
+            String group, Collection<TopicPartition> partitions, OffsetReset.Target target, boolean dryRun);
 }

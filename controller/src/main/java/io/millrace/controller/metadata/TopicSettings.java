@@ -101,7 +101,8 @@ public record TopicSettings(
     /** Each record in the window takes up to 64 bytes of memory per replica. */
     private static final long DEDUPLICATION_RECORDS_MAX = 1_000_000;
 
-    private static final List<String> NAMES = List.of(
+    /** The names of all topic settings. */
+    public static final List<String> NAMES = List.of(
             FLUSH_POLICY,
             FLUSH_INTERVAL,
             RETENTION_MILLIS,

@@ -54,7 +54,7 @@ paths:
       tags: [probes]
       operationId: metrics
       summary: Get metrics in the Prometheus text format 0.0.4
-      description: See docs/metrics.md for the list of metrics.
+      description: See docs/reference/metrics.md for the list of metrics.
       responses:
         "200":
           description: All metrics

@@ -68,6 +68,8 @@ import java.util.Map;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 
@@ -355,10 +357,35 @@ public final class DefaultAdmin implements Admin {
     @Override
     public List<OffsetReset> resetOffsets(
             String group, List<String> topics, OffsetReset.Target target, boolean dryRun) {
-        ResetOffsetsRequest.Builder request =
-                ResetOffsetsRequest.newBuilder().setGroup(group).setDryRun(dryRun);
-        topics.forEach(
-                topic -> request.addPartitions(TopicPartitions.newBuilder().setTopic(topic)));
+        List<TopicPartitions> selected = topics.stream()
+                .map(topic -> TopicPartitions.newBuilder().setTopic(topic).build())
+                .toList();
+        return reset(group, selected, target, dryRun);
+    }
+
+    @Override
+    public List<OffsetReset> resetPartitionOffsets(
+            String group, Collection<TopicPartition> partitions, OffsetReset.Target target, boolean dryRun) {
+        if (partitions.isEmpty()) {
+            // An empty selection would reset every partition of the group.
+            throw new IllegalArgumentException("partitions must not be empty");
+        }
+        Map<String, TopicPartitions.Builder> byTopic = new TreeMap<>();
+        for (TopicPartition partition : new TreeSet<>(partitions)) {
+            byTopic.computeIfAbsent(partition.topic(), topic -> TopicPartitions.newBuilder().setTopic(topic))
+                    .addPartitions(partition.partition());
+        }
+        List<TopicPartitions> selected =
+                byTopic.values().stream().map(TopicPartitions.Builder::build).toList();
+        return reset(group, selected, target, dryRun);
+    }
+
+    private List<OffsetReset> reset(
+            String group, List<TopicPartitions> selected, OffsetReset.Target target, boolean dryRun) {
+        ResetOffsetsRequest.Builder request = ResetOffsetsRequest.newBuilder()
+                .setGroup(group)
+                .addAllPartitions(selected)
+                .setDryRun(dryRun);
         if (target instanceof OffsetReset.Target.Offset offset) {
             request.setOffset(offset.offset());
         } else if (target instanceof OffsetReset.Target.Time time) {
