@@ -18,8 +18,8 @@ class ConfigurationReferenceTest {
     private static final String NOTES =
             """
             The keys below are relative to `millrace`. A setting marked *dynamic* can be changed without a restart, with
-            `millrace broker config set`. `millrace broker config describe --broker N` shows the values in effect. For the
-            settings of a single topic, see [Topic settings](topic-settings.md).
+            `millrace broker config set`. `millrace broker config describe --broker N` shows the values in effect.
+            For the settings of a single topic, see [Topic settings](topic-settings.md).
 
             """;
 

@@ -12,8 +12,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks the names and descriptions in the handwritten {@code metrics.md} against the sources that register the metrics.
- * The broker's {@code MetricsTest} also checks types and labels, against a running broker.
+ * Checks the names and descriptions in the handwritten {@code metrics.md} against the sources that register the
+ * metrics. The broker's {@code MetricsTest} also checks types and labels, against a running broker.
  */
 class MetricsReferenceTest {
     private static final String PAGE = "docs/reference/metrics.md";

@@ -151,8 +151,12 @@ class BrokerAndReassignCommandsTest {
                                 List.of(3, 1),
                                 PartitionReassignment.Cause.DRAIN,
                                 "orders-1 has no leader"))))
-                .isEqualTo("PARTITION  FROM  TO   CAUSE      BLOCKED BY\n" + "orders-0   1,2   1,3  requested  -\n"
-                        + "orders-1   2,1   3,1  drain      orders-1 has no leader\n");
+                .isEqualTo(
+                        """
+                        PARTITION  FROM  TO   CAUSE      BLOCKED BY
+                        orders-0   1,2   1,3  requested  -
+                        orders-1   2,1   3,1  drain      orders-1 has no leader
+                        """);
     }
 
     @Test
