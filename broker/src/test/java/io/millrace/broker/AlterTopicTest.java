@@ -158,7 +158,7 @@ class AlterTopicTest extends SingleBrokerTestBase {
         assertThat(failure(() -> admin.alterTopic(of(topic).setPartitions(1).build()))
                         .reason())
                 .isEqualTo(ErrorReason.INVALID_REQUEST);
-        assertThat(failure(() -> admin.alterTopic(of("nobody-made-this").build()))
+        assertThat(failure(() -> admin.alterTopic(of("no-such-topic").build()))
                         .reason())
                 .isEqualTo(ErrorReason.UNKNOWN_TOPIC);
         GrpcError internal =

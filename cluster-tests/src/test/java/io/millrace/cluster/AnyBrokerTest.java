@@ -82,13 +82,13 @@ class AnyBrokerTest {
 
     @Test
     void nonLeaderServesRequestAndReportsLeader() throws Exception {
-        create("told", "1", "3");
-        cluster.awaitLeader("told", 0);
+        create("hinted", "1", "3");
+        cluster.awaitLeader("hinted", 0);
         ProcessCluster.await("all non-leaders report the leader", () -> {
             List<Optional<Integer>> leaders = new ArrayList<>();
             for (int id = 1; id <= BROKERS; id++) {
-                ProduceResponse produced = messages(id).produce(request("told", "x"));
-                FetchResponse fetched = messages(id).fetch(fetch("told", 0, 0));
+                ProduceResponse produced = messages(id).produce(request("hinted", "x"));
+                FetchResponse fetched = messages(id).fetch(fetch("hinted", 0, 0));
                 leaders.add(produced.hasLeader() ? Optional.of(produced.getLeader()) : Optional.empty());
                 leaders.add(fetched.hasLeader() ? Optional.of(fetched.getLeader()) : Optional.empty());
             }

@@ -40,7 +40,7 @@ final class ReplyFormatter {
         } else if (reply instanceof ControllerReply.NoSuchRequest) {
             return "no such request is pending";
         }
-        return "refused: " + rejectionReason(reply);
+        return "rejected: " + rejectionReason(reply);
     }
 
     private static String rejectionReason(ControllerReply reply) {
@@ -67,7 +67,7 @@ final class ReplyFormatter {
         } else if (reply instanceof ControllerReply.InvalidRequest r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.TopicExists r) {
-            return "topic " + r.name() + " exists";
+            return "topic " + r.name() + " already exists";
         } else if (reply instanceof ControllerReply.UnknownTopic r) {
             return "unknown topic " + r.name();
         } else if (reply instanceof ControllerReply.UnknownPartition r) {

@@ -193,7 +193,7 @@ class ControllerLeaderBalanceTest {
     @Test
     void leadershipReturnsToARestartedBrokerAndTheReasonIsLogged() {
         advance(CYCLE);
-        assertThat(describe().leaderBalance()).isEqualTo("waits: a broker joined or left recently");
+        assertThat(describe().leaderBalance()).isEqualTo("blocked: a broker joined or left recently");
         advance(SETTLE);
         replicas.expectNoMessage(Duration.ZERO);
         reportLeaders(1, 1, 3, 1, 3, 3);
@@ -207,7 +207,7 @@ class ControllerLeaderBalanceTest {
         assertThat(first.replica()).isEqualTo(new ReplicaId("orders", topicId, 1, 1));
         assertThat(second.replica()).isEqualTo(new ReplicaId("orders", topicId, 4, 3));
         assertThat(first.message().target()).hasValue(2);
-        assertThat(describe().leaderBalance()).isEqualTo("moves 2 leaders");
+        assertThat(describe().leaderBalance()).isEqualTo("transferring 2 leaders");
         first.succeed();
         second.reject(TransferFailure.UNREACHABLE);
         replies.awaitAssert(() -> assertThat(describe().decisions())
@@ -245,7 +245,7 @@ class ControllerLeaderBalanceTest {
         advance(CYCLE);
         assertThat(describe().leaderBalance())
                 .as("reports from before the transfers are ignored")
-                .isEqualTo("waits: broker 1 has not reported its load recently");
+                .isEqualTo("blocked: broker 1 has not reported its load recently");
         reportLeaders(1, 2, 3, 1, 2, 3);
         advance(CYCLE);
         replicas.expectNoMessage(Duration.ZERO);
@@ -259,7 +259,7 @@ class ControllerLeaderBalanceTest {
         liveness.publish(Samples.live(1, 3));
         reportLeaders(1, 1, 3, 1, 3, 3);
         advance(CYCLE);
-        assertThat(describe().leaderBalance()).isEqualTo("waits: broker 2 cannot be reached");
+        assertThat(describe().leaderBalance()).isEqualTo("blocked: broker 2 cannot be reached");
         replicas.expectNoMessage(Duration.ZERO);
     }
 

@@ -60,14 +60,14 @@ class MutatedClusterTest {
                     List.of(new Patch(CLUSTER, "known.index() == done.index() && ", ""))),
             new Mutant(
                     "cancelling a reassignment deletes the replicas that it created",
-                    List.of(new Patch(TOPIC, "known.former().contains(brokerId)\n", "false\n"))));
+                    List.of(new Patch(TOPIC, "known.supersededTargets().contains(brokerId)\n", "false\n"))));
 
     @ParameterizedTest(name = "{0}")
     @FieldSource("MUTANTS")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         Object found = MutatedSources.with(mutant.patches())
                 .loadClass(ClusterSimulation.class.getName())
-                .getMethod("hunt", long.class)
+                .getMethod("findViolation", long.class)
                 .invoke(null, SEEDS);
         System.out.printf("%s: %s%n", mutant, found);
         assertThat(found).as("a violated property within %s seeds", SEEDS).isNotNull();

@@ -176,7 +176,7 @@ public final class EmbeddedCluster implements AutoCloseable {
      */
     public void startBroker(int brokerId) {
         if (running.containsKey(brokerId)) {
-            throw new IllegalArgumentException("broker " + brokerId + " runs");
+            throw new IllegalArgumentException("broker " + brokerId + " is already running");
         }
         running.put(brokerId, Broker.start(settingsOf(brokerId)));
         awaitReady();
@@ -254,7 +254,7 @@ public final class EmbeddedCluster implements AutoCloseable {
                         e);
             }
             if (ended.isDone()) {
-                throw new IllegalStateException("broker " + entry.getKey() + " ended: " + reasonOf(ended));
+                throw new IllegalStateException("broker " + entry.getKey() + " stopped: " + reasonOf(ended));
             }
         }
     }

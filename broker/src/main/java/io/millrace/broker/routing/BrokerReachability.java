@@ -119,7 +119,7 @@ public final class BrokerReachability extends AbstractBehavior<ClusterEvent.Clus
         }
     }
 
-    /** Not while this broker stops: whoever leaves a cluster sees all others, and then itself, leave it. */
+    /** Logs a membership event, except during shutdown: a broker that leaves sees all other members leave too. */
     private void log(String message, Member member) {
         if (CoordinatedShutdown.get(getContext().getSystem())
                 .getShutdownReason()

@@ -296,7 +296,7 @@ final class Chaos implements AutoCloseable {
             if (!found.isOk()) {
                 problems++;
                 log("PARTITION " + partition + ": " + found.lost() + " lost, " + found.changed() + " changed, "
-                        + found.reordered() + " reordered");
+                        + found.reordered() + " reordered, " + found.duplicates() + " duplicated");
                 found.problems().forEach(problem -> log("  " + problem));
             }
         }

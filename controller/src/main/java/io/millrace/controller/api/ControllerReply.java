@@ -132,7 +132,7 @@ public sealed interface ControllerReply extends JacksonSerializable {
     }
 
     /** A human-readable record of a request and its outcome. */
-    record Decision(Instant withMetadataIndex, long epoch, String request, String outcome) {}
+    record Decision(Instant at, long epoch, String request, String outcome) {}
 
     /**
      * The reassignments that were started or, in a dry run, would be.

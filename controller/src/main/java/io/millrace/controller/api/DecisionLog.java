@@ -51,20 +51,20 @@ public final class DecisionLog {
                     + register.broker().directoryId();
         }
         if (request instanceof ControllerCommand.AllocateProducerIds allocate) {
-            return "producer ids for broker " + allocate.brokerId();
+            return "allocate producer ids for broker " + allocate.brokerId();
         }
         if (request instanceof ControllerCommand.CompleteReassignments complete) {
-            return "moved: "
+            return "complete the reassignment of "
                     + complete.partitions().stream()
                             .map(done -> done.topic() + "-" + done.partition())
                             .collect(Collectors.joining(", "));
         }
         if (request instanceof ControllerCommand.ReassignPartitions reassign) {
             return (reassign.dryRun() ? "dry run: " : "")
-                    + "move "
+                    + "reassign "
                     + reassign.destinations().stream()
                             .map(to -> to.topic() + "-" + to.partition()
-                                    + (to.brokers().isEmpty() ? " back" : " to " + to.brokers()))
+                                    + (to.brokers().isEmpty() ? " (cancel)" : " to " + to.brokers()))
                             .limit(LISTED_REASSIGNMENTS_MAX)
                             .collect(Collectors.joining(", "));
         }
@@ -76,7 +76,7 @@ public final class DecisionLog {
             return (set.dryRun() ? "dry run: " : "") + "broker " + set.brokerId() + ": set state to " + set.state();
         }
         if (request instanceof ControllerCommand.AlterBrokerSettings alter) {
-            return "settings of "
+            return "alter the settings of "
                     + (alter.brokerId().isPresent()
                             ? "broker " + alter.brokerId().getAsInt()
                             : "all brokers")

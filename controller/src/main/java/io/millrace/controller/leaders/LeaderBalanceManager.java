@@ -114,8 +114,8 @@ public final class LeaderBalanceManager {
         LeaderBalancer.Plan plan = plan(metadata, live, settings.get());
         history = plan.history();
         status = plan.blockedReason().isPresent()
-                ? "waits: " + plan.blockedReason().get()
-                : (plan.moves().isEmpty() ? "balanced" : "moves " + plan.moves().size() + " leaders")
+                ? "blocked: " + plan.blockedReason().get()
+                : (plan.moves().isEmpty() ? "balanced" : "transferring " + plan.moves().size() + " leaders")
                         + describeFullDisks(balancerInput(metadata, live));
         enqueue(metadata, plan.moves());
     }

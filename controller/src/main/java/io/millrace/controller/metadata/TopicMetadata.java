@@ -74,8 +74,8 @@ public record TopicMetadata(
 
     /** Returns the index of the log entry that created this partition. */
     public long createdAt(int partition) {
-        Map.Entry<Integer, Long> growth = grown.floorEntry(partition);
-        return growth == null ? id : growth.getValue();
+        Map.Entry<Integer, Long> expansion = grown.floorEntry(partition);
+        return expansion == null ? id : expansion.getValue();
     }
 
     /** Returns whether this is an internal topic, such as {@code __groups}. */

@@ -279,7 +279,7 @@ public final class ClusterReassignmentPlanner {
                     partition,
                     to,
                     isRequested ? ReassignmentCause.REQUESTED : cause, // keeps it from being reverted later
-                    brokers(vacated) + (isLoss ? " lost" : " drained") + (isRequested ? OVERRIDE_SUFFIX : ""));
+                    brokers(vacated) + (isLoss ? " lost" : " draining") + (isRequested ? OVERRIDE_SUFFIX : ""));
         }
     }
 

@@ -36,7 +36,7 @@ import java.util.TreeMap;
  * (see {@link PreferredLeaders}). That only reorders replicas and copies no data.
  */
 public final class ReplicaBalancer {
-    /** A rebalance is advised if it can help and a broker's load differs from the mean by more than this fraction. */
+    /** A rebalance is recommended if it can help and a broker's load differs from the mean by more than this fraction. */
     private static final double THRESHOLD = 0.25;
 
     /** The source's load must exceed the target's resulting load by this fraction of the mean replica weight. */
@@ -48,7 +48,7 @@ public final class ReplicaBalancer {
      * @param preferred the number of partitions for which it is the preferred leader
      * @param bytesInPerSecond the write rate of its replicas, as reported by their leaders
      * @param sizeBytes the size of its replicas, as reported by their leaders
-     * @param carried its weighted load per unit of capacity, relative to a mean of 1
+     * @param relativeLoad its weighted load per unit of capacity, relative to a mean of 1
      */
     public record Share(int replicas, int preferred, long bytesInPerSecond, long sizeBytes, double carried) {}
 
@@ -85,7 +85,7 @@ public final class ReplicaBalancer {
         /** The broker's partitions that may be reassigned. */
         final List<Partition> movable = new ArrayList<>();
 
-        double carried;
+        double load;
         int replicas;
         int preferred;
         long bytesInPerSecond;
@@ -102,11 +102,11 @@ public final class ReplicaBalancer {
         }
 
         double relativeLoad() {
-            return carried / capacity;
+            return load / capacity;
         }
 
         double relativeLoadWith(double weight) {
-            return (carried + weight) / capacity;
+            return (load + weight) / capacity;
         }
 
         double preferredWith(int more) {
@@ -371,7 +371,7 @@ public final class ReplicaBalancer {
     }
 
     private void account(BrokerUsage usage, Partition partition, boolean isPreferredLeader, int sign) {
-        usage.carried += sign * partition.weight();
+        usage.load += sign * partition.weight();
         usage.replicas += sign;
         usage.preferred += isPreferredLeader ? sign : 0;
         usage.bytesInPerSecond += sign * weights.bytesInPerSecond(partition.id());
@@ -379,13 +379,13 @@ public final class ReplicaBalancer {
     }
 
     private double relative(BrokerUsage usage) {
-        double carried = 0;
+        double totalLoad = 0;
         double capacity = 0;
         for (BrokerUsage each : usageByBroker.values()) {
-            carried += each.carried;
+            totalLoad += each.load;
             capacity += each.capacity;
         }
-        return carried == 0 ? 1 : usage.relativeLoad() / (carried / capacity);
+        return totalLoad == 0 ? 1 : usage.relativeLoad() / (totalLoad / capacity);
     }
 
     private NavigableMap<Integer, Share> shares() {

@@ -72,7 +72,7 @@ public final class ReplicaBalanceManager {
                         + blockedReason
                                 .map(reason -> ", but blocked: " + reason)
                                 .orElse("")
-                : blockedReason.map(reason -> "waits: " + reason).orElse(balanceStatus);
+                : blockedReason.map(reason -> "blocked: " + reason).orElse(balanceStatus);
     }
 
     /** Returns the plan for a dry run. */
@@ -122,7 +122,7 @@ public final class ReplicaBalanceManager {
             weights = Optional.of(currentWeights);
         }
         blockedReason = plan.blockedReason();
-        balanceStatus = plan.advised() ? "uneven: " + plan.moves().get(0).reason() : "balanced";
+        balanceStatus = plan.advised() ? "unbalanced: " + plan.moves().get(0).reason() : "balanced";
     }
 
     /** Returns the next reassignments, most important first. There may be more than the concurrency limit allows. */

@@ -17,6 +17,6 @@ class DecisionLogTest {
                         false,
                         1,
                         TestInbox.<ControllerReply>create().getRef())))
-                .isEqualTo("move orders-0 to [1, 4], orders-1 back");
+                .isEqualTo("reassign orders-0 to [1, 4], orders-1 (cancel)");
     }
 }

@@ -329,7 +329,7 @@ class ClusterMetadataTest {
     }
 
     @ParameterizedTest
-    @MethodSource("senselessMoves")
+    @MethodSource("invalidReassignments")
     void invalidReassignmentOrBrokerChangeIsRejected(MetadataCommand command) {
         ClusterMetadata metadata = clusterWithOrders();
 
@@ -406,7 +406,7 @@ class ClusterMetadataTest {
     }
 
     @ParameterizedTest
-    @MethodSource("senselessCommands")
+    @MethodSource("invalidCommands")
     void invalidCommandIsRejectedByTheStateMachine(MetadataCommand command) {
         ClusterMetadata metadata = cluster(1, 2, 3);
 

@@ -55,7 +55,7 @@ final class ByteReader {
 
     void require(boolean condition, String message) {
         if (!condition) {
-            throw new IllegalArgumentException("no " + typeName + ": " + message);
+            throw new IllegalArgumentException("malformed " + typeName + ": " + message);
         }
     }
 }

@@ -26,7 +26,7 @@ public record LogTime(long millis, long expireBefore) {
 
     /** @throws IllegalArgumentException if the bytes were not produced by {@link #toBytes} */
     public static LogTime fromBytes(byte[] bytes) {
-        ByteReader from = new ByteReader("valid log time entry", bytes);
+        ByteReader from = new ByteReader("log time entry", bytes);
         from.requireVersion(VERSION);
         LogTime time = new LogTime(from.get(8), from.get(8));
         from.requireEnd();

@@ -327,7 +327,7 @@ public final class ProducerState {
             return new ProducerState(
                     ProducerTable.fromBytes(bytes), bounds.map(DedupWindow::new).orElse(null));
         }
-        ByteReader from = new ByteReader("valid producer state", bytes);
+        ByteReader from = new ByteReader("producer state", bytes);
         from.requireVersion(VERSION);
         ProducerTable table = ProducerTable.fromBytes(from.bytes((int) from.get(4)));
         boolean hasWindow = from.get(1) != 0;

@@ -80,7 +80,7 @@ final class ProducerTableFormat {
      * @throws IllegalArgumentException if the bytes are malformed; consistency between producers is not checked here
      */
     static Content read(byte[] bytes) {
-        ByteReader from = new ByteReader("valid producer table", bytes);
+        ByteReader from = new ByteReader("producer table", bytes);
         int version = from.requireVersion(VERSION_BASIC, VERSION_WITH_DUPLICATES, VERSION_WITH_TIME);
         List<Map.Entry<Long, ProducerStateEntry>> producers = new ArrayList<>();
         for (long remaining = from.count(PRODUCER_BYTES + BATCH_BYTES); remaining > 0; remaining--) {

@@ -82,7 +82,7 @@ class ReconfigureTest {
         LeaderObserved first = group.awaitLeader(0);
         group.reconfigure(FlushPolicy.COMMIT, Retention.FOREVER, NO_DEDUP);
         awaitProcessed();
-        assertThat(group.produce(ref(first), "forced")).isInstanceOf(Produced.class);
+        assertThat(group.produce(ref(first), "flushed")).isInstanceOf(Produced.class);
         group.reconfigure(FlushPolicy.OS, Retention.FOREVER, NO_DEDUP);
         awaitProcessed();
         disk.hangFsyncs();
@@ -92,7 +92,7 @@ class ReconfigureTest {
             disk.resume();
         }
         LeaderObserved second = afterPowerLoss(first);
-        assertThat(group.readAll(ref(second))).containsExactly("forced");
+        assertThat(group.readAll(ref(second))).containsExactly("flushed");
     }
 
     @Test

@@ -283,7 +283,7 @@ class MutatedCoreTest {
     @FieldSource("MUTANTS")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         ClassLoader mutated = MutatedSources.with(mutant.patches());
-        Method hunt = mutated.loadClass(BugHunt.class.getName()).getMethod("hunt", long.class, long.class, long.class);
+        Method hunt = mutated.loadClass(BugHunt.class.getName()).getMethod("findViolation", long.class, long.class, long.class);
         Object found = hunt.invoke(null, mutant.likelySeed(), SEEDS, STEPS);
         System.out.printf("%s: %s%n", mutant, found);
         assertThat(found).as("the violation found within %s seeds", SEEDS).isNotNull();

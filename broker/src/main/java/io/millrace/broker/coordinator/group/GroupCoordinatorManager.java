@@ -20,7 +20,7 @@ import java.util.Optional;
 
 /**
  * An actor that runs a coordinator for each locally led partition of {@code __groups}. Leader observations pass through
- * it on their way to the leader directory. For such a partition it holds the observation back until the coordinator is
+ * it before they reach the leader directory. For such a partition it delays the observation until the coordinator is
  * ready, and then publishes the coordinator as the leader's address.
  */
 public final class GroupCoordinatorManager extends AbstractBehavior<GroupCoordinatorManager.Command> {

@@ -26,7 +26,7 @@ record OutboundResponse<T>(T message, @Nullable FileSlice files, Runnable onSent
      * almost completely written. That demand, or the end of the stream, is taken as the sign that a response was sent.
      */
     static final class SendStage<T> extends GraphStage<FlowShape<OutboundResponse<T>, T>> {
-        private final Inlet<OutboundResponse<T>> in = Inlet.create("answers");
+        private final Inlet<OutboundResponse<T>> in = Inlet.create("responses");
         private final Outlet<T> out = Outlet.create("messages");
         private final FlowShape<OutboundResponse<T>, T> shape = FlowShape.of(in, out);
 

@@ -1216,7 +1216,7 @@ components:
         - brokerId
         - state
         - problem
-        - damage
+        - corruption
         - role
         - term
         - leader
@@ -1237,7 +1237,7 @@ components:
         brokerId: {$ref: "#/components/schemas/Broker"}
         state: {enum: [RECOVERING, REBUILDING, RUNNING, FAILED]}
         problem: {$ref: "#/components/schemas/MaybeText", description: Why the replica failed}
-        damage: {$ref: "#/components/schemas/MaybeText", description: The part of the log that is corrupt}
+        corruption: {$ref: "#/components/schemas/MaybeText", description: The part of the log that is corrupt}
         role: {enum: [FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER]}
         term: {$ref: "#/components/schemas/Count"}
         leader: {$ref: "#/components/schemas/MaybeBroker"}

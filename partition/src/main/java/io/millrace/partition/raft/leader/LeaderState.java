@@ -398,7 +398,7 @@ public final class LeaderState {
         return Quorum.isMajority(membership.voters(), confirmed);
     }
 
-    /** Asks those again whose answer is missing. */
+    /** Resends the leadership probe, once it is due, to the voters that have not confirmed it. */
     public void resendProbes(long nowMillis, Output.Builder out) {
         if (nowMillis >= reads.resendMillis(settings)) {
             reads.onResent(nowMillis);

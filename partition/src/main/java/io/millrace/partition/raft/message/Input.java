@@ -84,8 +84,8 @@ public sealed interface Input {
 
     /**
      * Reports that the failure detector considers a member's node unreachable, or that its process has ended. Its
-     * followers stop waiting for it, whether they are quiesced ({@link RaftCore#watched}) or not. A leader may quiesce
-     * without it as long as a majority remains.
+     * followers stop waiting for it, whether they are quiesced ({@link RaftCore#watchedPeers}) or not. A leader may
+     * quiesce without it as long as a majority remains.
      */
     record PeerUnreachable(NodeId node) implements Input {}
 

@@ -3,23 +3,24 @@ package io.millrace.partition.raft.model;
 import io.millrace.partition.raft.message.Input;
 
 /**
- * How a group behaves in time and how much may be on its way. All members should have the same.
+ * The timeouts and flow control limits of a Raft group. All members should use the same values.
  *
- * @param heartbeatMillis a leader sends at least this often to each member
- * @param electionTimeoutMillisMin a follower hears nothing for a random time from this …
- * @param electionTimeoutMillisMax … to this, then stands for election; a leader that hears from no majority for this
- *     long steps down
- * @param commitNoticeMillis a leader tells followers of a new commit index at the latest after this time, if no entries
- *     carry the news earlier
- * @param appendBytesMax entries in one message, unless a single entry is larger
- * @param inflightBytesMax nothing more is sent to a member that has not answered for this much
- * @param inflightMessagesMax the same, as messages
- * @param readLeaseMillis for so long after a leader has asked a majority whether it leads, it answers reads without
- *     asking again; 0: it always asks. Needs clocks that run at about the same speed and never stand still
- * @param leaderSilenceTimeoutMillis how much longer a follower waits for a leader that it knows, and a leader for its followers,
- *     while the shell does not say that their process has ended ({@link Input.PeerUnreachable}): where a machine is
- *     busy, silence is no proof
- * @param quiesceAfterMillis a group to which nothing happens for this long falls asleep; {@link #NEVER}: it stays awake
+ * @param heartbeatMillis the longest interval between two messages from the leader to a member
+ * @param electionTimeoutMillisMin the lower bound of the random election timeout
+ * @param electionTimeoutMillisMax the upper bound of the random election timeout. A leader also steps down after this
+ *     time without contact with a majority.
+ * @param commitNoticeMillis the longest time that the leader waits before it sends a new commit index to the followers.
+ *     New entries carry the index earlier.
+ * @param appendBytesMax the maximum size of the entries in one message, unless a single entry is larger
+ * @param inflightBytesMax the unacknowledged bytes at which the leader stops sending entries to a member
+ * @param inflightMessagesMax the unacknowledged messages at which the leader stops sending entries to a member
+ * @param quiesceAfterMillis how long a group must be idle before it quiesces; {@link #NEVER} disables quiescence
+ * @param readLeaseMillis how long the leader serves reads without confirming its leadership again, counted from the
+ *     start of the last successful confirmation; 0 disables leases. Leases require clocks that run at about the same
+ *     rate and never pause.
+ * @param leaderSilenceTimeoutMillis the extra time that a follower waits for a known leader, and a leader for its
+ *     followers, unless they are reported as {@link Input.PeerUnreachable}. It keeps a busy machine from being treated
+ *     as failed.
  */
 public record RaftSettings(
         long heartbeatMillis,

@@ -4,7 +4,7 @@ package io.millrace.partition.replica.api;
  * Specifies which replicas may serve a read, and with what consistency.
  *
  * @param anyReplica whether a follower may serve the read. A follower returns what it knows to be committed, which may
- *     lag behind the leader. It cannot tell that an offset does not exist, so it redirects such reads to the leader.
+ *     lag behind the leader. It cannot know that an offset does not exist, so it redirects such reads to the leader.
  * @param linearizable whether the read must see every write acknowledged before it. The replica confirms this with a
  *     quorum first.
  */

@@ -228,7 +228,7 @@ public final class SimulatedStorage implements Storage {
     public synchronized void truncateExternally(String name, int size) {
         Inode inode = names.get(name);
         if (inode == null) {
-            throw new IllegalArgumentException("no " + name);
+            throw new IllegalArgumentException("no such file: " + name);
         }
         inode.content = Arrays.copyOf(inode.content, size);
         inode.size = size;
@@ -240,7 +240,7 @@ public final class SimulatedStorage implements Storage {
     public synchronized byte[] contentOf(String name) {
         Inode inode = names.get(name);
         if (inode == null) {
-            throw new IllegalArgumentException("no " + name);
+            throw new IllegalArgumentException("no such file: " + name);
         }
         return Arrays.copyOf(inode.content, inode.size);
     }

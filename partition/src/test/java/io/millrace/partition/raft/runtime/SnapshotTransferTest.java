@@ -155,13 +155,14 @@ class SnapshotTransferTest {
     }
 
     private int awaitLeader() {
-        while (true) {
+        return KIT.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> {
             for (int member : members.keySet()) {
                 if (statusOf(member).role() == Role.LEADER) {
                     return member;
                 }
             }
-        }
+            throw new AssertionError("no member is the leader");
+        });
     }
 
     private void propose(int leader) {

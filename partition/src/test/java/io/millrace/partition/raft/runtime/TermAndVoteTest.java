@@ -12,6 +12,6 @@ class TermAndVoteTest {
     void journaledMemberStatesHaveStableNames() {
         assertThat(Membership.MemberType.values())
                 .extracting(Enum::name)
-                .containsExactlyInAnyOrder("VOTER", "LEARNER", "RETURNING");
+                .containsExactlyInAnyOrder("VOTER", "LEARNER", "REJOINING");
     }
 }

@@ -37,7 +37,7 @@ class ReplicatedGroupSimulationTest {
     }
 
     @ParameterizedTest
-    @EnumSource(names = {"ANSWERS_BEFORE_COMMIT", "DOES_NOT_WAIT_FOR_OWNERS", "LETS_OFFSETS_GO_BACK"})
+    @EnumSource(names = {"RESPONDS_BEFORE_COMMIT", "DOES_NOT_WAIT_FOR_OWNERS", "APPLIES_STALE_COMMITS"})
     void injectedBugIsDetected(InjectedBug bug) {
         assertThat(LongStream.rangeClosed(1, 200).anyMatch(seed -> violatesInvariant(seed, bug)))
                 .isTrue();
