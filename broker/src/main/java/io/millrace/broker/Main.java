@@ -81,7 +81,7 @@ public final class Main implements Callable<Integer> {
     static int run(String[] arguments, PrintStream errors) {
         CommandLine commandLine = new CommandLine(new Main());
         // Print one line, as for other errors. The full help text would bury the message.
-        commandLine.setParameterExceptionHandler((thrown, arguments) -> {
+        commandLine.setParameterExceptionHandler((thrown, unused) -> {
             String problem = thrown instanceof CommandLine.UnmatchedArgumentException unmatched
                             && !unmatched.isUnknownOption()
                             && !unmatched.getUnmatched().isEmpty()
@@ -110,9 +110,9 @@ public final class Main implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Map<String, String> given = new LinkedHashMap<>(SettingsLoader.ofSystemProperties(System.getProperties()));
-        given.putAll(overrides);
-        BrokerSettings settings = SettingsLoader.load(Optional.ofNullable(file), System.getenv(), given);
+        Map<String, String> allOverrides = new LinkedHashMap<>(SettingsLoader.ofSystemProperties(System.getProperties()));
+        allOverrides.putAll(overrides);
+        BrokerSettings settings = SettingsLoader.load(Optional.ofNullable(file), System.getenv(), allOverrides);
         if (checkOnly) {
             DataDirectory.check(settings);
             System.out.println("The configuration is valid: broker " + settings.brokerId() + " of cluster '"

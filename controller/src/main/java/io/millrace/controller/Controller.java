@@ -137,7 +137,7 @@ public final class Controller extends AbstractBehavior<ControllerCommand> {
         Supplier<ControllerSettings.ReassignmentSettings> reassignmentSettings =
                 () -> configuration.controller().reassignments();
         this.decisions = new ControllerDecisions(settings.partitionsPerTopicMax(), UUID::randomUUID, configuration);
-        this.decisionLog = new DecisionLog(settings.decisionsKept());
+        this.decisionLog = new DecisionLog(settings.decisionLogSize());
         this.leaders = new LeaderBalanceManager(
                 context,
                 replicas,

@@ -177,7 +177,7 @@ final class ControllerDecisions {
             ClusterMetadata metadata, LiveBrokers live, ReplicaWeights weights, int partitions, int replicationFactor) {
         NavigableSet<Integer> candidates = ClusterReassignmentPlanner.candidates(metadata, live.ids());
         NavigableSet<Integer> withFreeSpace = new TreeSet<>(candidates);
-        withFreeSpace.removeAll(live.full());
+        withFreeSpace.removeAll(live.fullDisks());
         return Placement.place(
                 metadata,
                 withFreeSpace.size() < replicationFactor ? candidates : withFreeSpace,
@@ -379,7 +379,7 @@ final class ControllerDecisions {
         }
         if (result instanceof MetadataResult.BrokerIdTaken taken) {
             return new ControllerReply.BrokerIdTaken(
-                    taken.brokerId(), taken.by().toString());
+                    taken.brokerId(), taken.address().toString());
         }
         if (result instanceof MetadataResult.Invalid invalid) {
             return new ControllerReply.InvalidRequest(invalid.problem());

@@ -44,13 +44,13 @@ final class ReplyFormatter {
     }
 
     private static String rejectionReason(ControllerReply reply) {
-        if (reply instanceof ControllerReply.Refused r) {
+        if (reply instanceof ControllerReply.Rejected r) {
             return r.problem();
-        } else if (reply instanceof ControllerReply.VoterChangeRefused r) {
+        } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
             return "cannot transfer leadership of " + r.topic() + "-" + r.partition() + " to broker " + r.brokerId()
-                    + ": " + r.why().text();
+                    + ": " + r.reason().text();
         } else if (reply instanceof ControllerReply.InvalidTopicName r) {
             return "the name '" + r.name() + "' " + r.problem();
         } else if (reply instanceof ControllerReply.InvalidPartitions r) {
@@ -78,7 +78,7 @@ final class ReplyFormatter {
         } else if (reply instanceof ControllerReply.WrongCluster r) {
             return "this is cluster " + r.expected() + ", not " + r.actual();
         } else if (reply instanceof ControllerReply.BrokerIdTaken r) {
-            return "broker id " + r.brokerId() + " is in use at " + r.by();
+            return "broker id " + r.brokerId() + " is in use at " + r.address();
         }
         throw new IllegalStateException("Unhandled reply: " + reply);
     }

@@ -75,7 +75,7 @@ public final class ClusterSimulation {
      * Runs seeds until one fails, for mutation testing. Returns the violated property and the seed count, or null if
      * all pass.
      */
-    public static @Nullable String hunt(long seeds) {
+    public static @Nullable String findViolation(long seeds) {
         for (long seed = 1; seed <= seeds; seed++) {
             try {
                 ClusterSimulation simulation = new ClusterSimulation(seed);

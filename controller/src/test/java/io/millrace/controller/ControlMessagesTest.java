@@ -136,7 +136,7 @@ class ControlMessagesTest {
                 new ControllerReply.BrokerRegistered("c", 9),
                 new ControllerReply.ProducerIdsAllocated(9_000, 1_000, 9),
                 new ControllerReply.Changed(2, 9),
-                new ControllerReply.MovePlan(
+                new ControllerReply.ReassignmentsPlanned(
                         List.of(new PlannedReassignment(
                                 "orders",
                                 7,
@@ -150,8 +150,8 @@ class ControlMessagesTest {
                         9),
                 new ControllerReply.UnknownPartition("orders", 3, 2),
                 new ControllerReply.UnknownBroker(9),
-                new ControllerReply.Refused("no"),
-                new ControllerReply.VoterChangeRefused("no"),
+                new ControllerReply.Rejected("no"),
+                new ControllerReply.VoterChangeRejected("no"),
                 new ControllerReply.Description(
                         1,
                         "ACTIVE",

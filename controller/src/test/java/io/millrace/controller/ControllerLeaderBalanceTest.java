@@ -348,7 +348,7 @@ class ControllerLeaderBalanceTest {
         controller.tell(new ControllerCommand.RebalanceLeaders(true, replies.getRef()));
         ControllerReply.LeadersPlanned plan = replies.expectMessageClass(ControllerReply.LeadersPlanned.class);
         assertThat(plan.moves()).hasSize(2).allMatch(move -> move.to() == 2);
-        assertThat(plan.carriedAfter())
+        assertThat(plan.loadAfter())
                 .containsOnlyKeys(1, 2, 3)
                 .allSatisfy((broker, relativeLoad) -> assertThat(relativeLoad).isCloseTo(1, within(1e-9)));
         replicas.expectNoMessage(Duration.ZERO);

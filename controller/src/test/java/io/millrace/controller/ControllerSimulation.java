@@ -110,7 +110,7 @@ final class ControllerSimulation {
                 defaults.retryDelayMax(),
                 defaults.claimTimeout(),
                 defaults.deposedPause(),
-                defaults.decisionsKept(),
+                defaults.decisionLogSize(),
                 defaults.cycle(),
                 defaults.leaderBalance(),
                 new ControllerSettings.ReassignmentSettings(

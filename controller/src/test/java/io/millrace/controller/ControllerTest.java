@@ -502,7 +502,7 @@ class ControllerTest {
         activateWithOrders();
         drain(2);
         commit(nextProposal());
-        assertThat(replies.expectMessageClass(ControllerReply.MovePlan.class).moves())
+        assertThat(replies.expectMessageClass(ControllerReply.ReassignmentsPlanned.class).moves())
                 .hasSize(3);
 
         MetadataReplica.Propose first = nextProposal();
@@ -616,11 +616,11 @@ class ControllerTest {
                 List.of(List.of(1, 2), List.of(1, 2), List.of(2, 1), List.of(2, 1), List.of(1, 2), List.of(2, 1))));
         ControllerReply.ReplicasPlanned plan = rebalance(controller, ControllerCommand.RebalanceReplicas.Mode.DRY_RUN);
         assertThat(plan.moves()).hasSize(6);
-        assertThat(plan.advised()).isTrue();
+        assertThat(plan.recommended()).isTrue();
         advanceSeconds(1);
         metadata.expectNoMessage();
 
-        assertThat(rebalance(controller, ControllerCommand.RebalanceReplicas.Mode.BEGIN)
+        assertThat(rebalance(controller, ControllerCommand.RebalanceReplicas.Mode.START)
                         .moves())
                 .isEqualTo(plan.moves());
         MetadataReplica.Propose first = nextProposal();
@@ -645,7 +645,7 @@ class ControllerTest {
                         .toList()));
         assertThat(describe(next).replicaBalance()).isEqualTo("rebalancing");
         assertThat(rebalance(next, ControllerCommand.RebalanceReplicas.Mode.DRY_RUN)
-                        .underWay())
+                        .inProgress())
                 .isTrue();
         for (int i = 0; i <= SETTINGS.cycle().toSeconds(); i++) {
             now = now.plus(SECOND);
@@ -753,11 +753,11 @@ class ControllerTest {
         assertThat(description.decisions()).hasSize(2);
         assertThat(description.decisions().get(0).request()).contains("create topic a/b");
         assertThat(description.decisions().get(0).outcome()).contains("rejected: the name 'a/b'");
-        for (int i = 0; i < SETTINGS.decisionsKept(); i++) {
+        for (int i = 0; i < SETTINGS.decisionLogSize(); i++) {
             create("__" + i, 10_000);
             replies.receiveMessage();
         }
-        assertThat(describe().decisions()).hasSize(SETTINGS.decisionsKept());
+        assertThat(describe().decisions()).hasSize(SETTINGS.decisionLogSize());
     }
 
     private void create(String topic, long timeoutMillis) {

@@ -77,7 +77,7 @@ class ReassignmentDecisionsTest {
     }
 
     private static String problem(ControllerResult decision) {
-        return ((ControllerReply.Refused) replyOf(decision)).problem();
+        return ((ControllerReply.Rejected) replyOf(decision)).problem();
     }
 
     // Reassignment
@@ -89,7 +89,7 @@ class ReassignmentDecisionsTest {
                 .isEqualTo(new MetadataCommand.ReassignPartitions(
                         1,
                         List.of(new PartitionTarget("orders", 6, 0, List.of(1, 2, 4), ReassignmentCause.REQUESTED))));
-        ControllerReply.MovePlan plan = (ControllerReply.MovePlan) submit.plan().orElseThrow();
+        ControllerReply.ReassignmentsPlanned plan = (ControllerReply.ReassignmentsPlanned) submit.plan().orElseThrow();
         assertThat(plan.moves()).hasSize(1);
         assertThat(plan.before().values())
                 .extracting(ReplicaBalancer.Share::replicas)
@@ -109,7 +109,7 @@ class ReassignmentDecisionsTest {
                 new MetadataCommand.AlterTopic(
                         1, "orders", 6, new TreeMap<>(Map.of("min.insync.replicas", "2")), List.of()));
         assertThat(replyOf(reassign(withMinInSync, true, to("orders", 0, 1, 2))))
-                .isInstanceOf(ControllerReply.MovePlan.class);
+                .isInstanceOf(ControllerReply.ReassignmentsPlanned.class);
         assertThat(problem(reassign(withMinInSync, true, to("orders", 0, 1))))
                 .isEqualTo("orders-0: min.insync.replicas is 2, which exceeds the replication factor of 1");
     }
@@ -191,7 +191,7 @@ class ReassignmentDecisionsTest {
                         + "cancel that reassignment first");
 
         ClusterMetadata requested = reassigning(ReassignmentCause.REQUESTED, 1, 2, 4);
-        assertThat(((ControllerReply.MovePlan) replyOf(drain(requested, ALL, 4, true))).moves())
+        assertThat(((ControllerReply.ReassignmentsPlanned) replyOf(drain(requested, ALL, 4, true))).moves())
                 .singleElement()
                 .hasToString(
                         "orders-0 from 1,2,4 to 1,2,3: broker 4 is draining, which overrides a requested reassignment");
@@ -223,14 +223,14 @@ class ReassignmentDecisionsTest {
                 .isEqualTo("orders-0 is already being reassigned to 1,2,4; "
                         + "cancel that reassignment first, or replace it (--replace)");
         Submit other = (Submit) reassign(reassigning, true, false, to("orders", 0, 4, 2, 3));
-        assertThat(((ControllerReply.MovePlan) other.plan().orElseThrow()).moves())
+        assertThat(((ControllerReply.ReassignmentsPlanned) other.plan().orElseThrow()).moves())
                 .singleElement()
                 .hasToString("orders-0 from 1,2,4 to 4,2,3: requested, replacing the reassignment to 1,2,4");
         ClusterMetadata changed = apply(reassigning, other.command());
         assertThat(changed.topic("orders").orElseThrow().targetReplicas(0)).containsExactly(4, 2, 3);
         assertThat(replyOf(reassign(changed, false, to("orders", 0, 4, 2, 3))))
                 .as("a repeated request is a no-op")
-                .isInstanceOfSatisfying(ControllerReply.MovePlan.class, plan -> assertThat(plan.moves())
+                .isInstanceOfSatisfying(ControllerReply.ReassignmentsPlanned.class, plan -> assertThat(plan.moves())
                         .isEmpty());
     }
 

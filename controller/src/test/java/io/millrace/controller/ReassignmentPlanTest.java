@@ -41,10 +41,10 @@ class ReassignmentPlanTest {
     private final ClusterMetadata metadata =
             apply(cluster(1, 2, 3), Samples.createTopic(1, "orders", 2, List.of(List.of(1, 2), List.of(2, 3))));
 
-    private ControllerReply.MovePlan planned(ControllerCommand.Request request, ClusterMetadata known) {
+    private ControllerReply.ReassignmentsPlanned planned(ControllerCommand.Request request, ClusterMetadata known) {
         ControllerResult.Respond response =
                 (ControllerResult.Respond) decisions.decide(request, known, live(1, 2, 3), this::weights);
-        return (ControllerReply.MovePlan) response.reply();
+        return (ControllerReply.ReassignmentsPlanned) response.reply();
     }
 
     private ReplicaWeights weights() {
@@ -60,7 +60,7 @@ class ReassignmentPlanTest {
         return new ControllerCommand.SetBrokerState(broker, BrokerState.DRAINING, true, 1, REPLY_TO);
     }
 
-    private static void assertMovesTheLoadFrom1To3(ControllerReply.MovePlan plan) {
+    private static void assertMovesTheLoadFrom1To3(ControllerReply.ReassignmentsPlanned plan) {
         assertThat(plan.moves()).hasSize(1);
         assertThat(plan.before())
                 .isEqualTo(Map.of(

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class ReplyFormatterTest {
-    /** Matches a record's default string form, such as {@code Refused[problem=no]}. */
+    /** Matches a record's default string form, such as {@code Rejected[problem=no]}. */
     private static final String RECORD = ".*[A-Z]\\w*\\[\\w*=?.*";
 
     @ParameterizedTest
@@ -26,7 +26,7 @@ class ReplyFormatterTest {
 
     @Test
     void formatsTypicalReplies() {
-        assertThat(ReplyFormatter.format(new ControllerReply.Refused("broker 4 is draining")))
+        assertThat(ReplyFormatter.format(new ControllerReply.Rejected("broker 4 is draining")))
                 .isEqualTo("rejected: broker 4 is draining");
         assertThat(ReplyFormatter.format(new ControllerReply.ProducerIdsAllocated(9_000, 1_000, 9)))
                 .isEqualTo("ids 9000 to 9999");

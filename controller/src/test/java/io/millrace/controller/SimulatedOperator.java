@@ -46,7 +46,7 @@ final class SimulatedOperator {
                 Optional.of(new ControllerCommand.RebalanceReplicas(
                         random.nextInt(3) == 0
                                 ? ControllerCommand.RebalanceReplicas.Mode.STOP
-                                : ControllerCommand.RebalanceReplicas.Mode.BEGIN,
+                                : ControllerCommand.RebalanceReplicas.Mode.START,
                         TIMEOUT_MILLIS,
                         NoReplies.REF));
             case 5 ->

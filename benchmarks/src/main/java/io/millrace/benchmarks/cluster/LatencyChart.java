@@ -80,7 +80,7 @@ final class LatencyChart {
         Histogram all = new Histogram(3);
         for (Measurement measurement : results.all()) {
             String latencies = measurement.result().latencies();
-            if (measurement.cell() == scenario && measurement.system() == system && latencies != null) {
+            if (measurement.scenario() == scenario && measurement.system() == system && latencies != null) {
                 all.add(decoded(latencies));
             }
         }

@@ -5,4 +5,4 @@ package io.millrace.benchmarks.cluster;
  *
  * @param repetition the number of the repetition, starting at 0
  */
-record Measurement(int repetition, Scenario cell, SystemUnderTest system, TaskResult result) {}
+record Measurement(int repetition, Scenario scenario, SystemUnderTest system, TaskResult result) {}

@@ -26,13 +26,13 @@ enum Metric {
     READ_COLD("records/s read, cold", true, 0),
     FROM_DISK("share of the cold read from disk, %", true, 0),
     READ_BY_ALL("records/s, all consumers together", true, 0),
-    HANDLED_P50("end-to-end latency, p50, ms", false, 2),
-    HANDLED_P99("end-to-end latency, p99, ms", false, 2),
-    HANDLED_P999("end-to-end latency, p99.9, ms", false, 2),
-    PAUSE_QUIET("longest partition pause without rebalances, ms", false, 0),
-    PAUSE_KEPT("longest pause of a retained partition during rebalances, ms", false, 0),
+    END_TO_END_P50("end-to-end latency, p50, ms", false, 2),
+    END_TO_END_P99("end-to-end latency, p99, ms", false, 2),
+    END_TO_END_P999("end-to-end latency, p99.9, ms", false, 2),
+    PAUSE_BASELINE("longest partition pause without rebalances, ms", false, 0),
+    PAUSE_RETAINED("longest pause of a retained partition during rebalances, ms", false, 0),
     PAUSE_MOVED("longest pause of a moved partition, ms", false, 0),
-    UNTIL_MOVED("longest rebalance, s", false, 1),
+    REBALANCE_TIME("longest rebalance, s", false, 1),
     MOVED("partitions moved by four rebalances", false, 0);
 
     final String label;

@@ -151,9 +151,9 @@ final class ReadScenarios {
             micros = deliveries.latencyMicros();
         }
         Map<Metric, Double> metrics = usage(meter, result.acknowledged());
-        metrics.put(Metric.HANDLED_P50, micros.getValueAtPercentile(50) / 1e3);
-        metrics.put(Metric.HANDLED_P99, micros.getValueAtPercentile(99) / 1e3);
-        metrics.put(Metric.HANDLED_P999, micros.getValueAtPercentile(99.9) / 1e3);
+        metrics.put(Metric.END_TO_END_P50, micros.getValueAtPercentile(50) / 1e3);
+        metrics.put(Metric.END_TO_END_P99, micros.getValueAtPercentile(99) / 1e3);
+        metrics.put(Metric.END_TO_END_P999, micros.getValueAtPercentile(99.9) / 1e3);
         return new TaskResult(null, metrics, Driver.encoded(micros));
     }
 }

@@ -72,10 +72,10 @@ final class RebalanceScenario {
         change(() -> leave(1));
 
         Map<Metric, Double> metrics = new EnumMap<>(Metric.class);
-        metrics.put(Metric.PAUSE_QUIET, quiet.keptMillis());
-        metrics.put(Metric.PAUSE_KEPT, keptMillis);
+        metrics.put(Metric.PAUSE_BASELINE, quiet.keptMillis());
+        metrics.put(Metric.PAUSE_RETAINED, keptMillis);
         metrics.put(Metric.PAUSE_MOVED, movedMillis);
-        metrics.put(Metric.UNTIL_MOVED, rebalanceSeconds);
+        metrics.put(Metric.REBALANCE_TIME, rebalanceSeconds);
         metrics.put(Metric.MOVED, (double) moved);
         return new TaskResult(null, metrics, null);
     }

@@ -43,7 +43,7 @@ final class Results {
         SortedMap<Integer, Double> values = new TreeMap<>();
         for (Measurement measurement : measurements) {
             Double value = measurement.result().metrics().get(metric);
-            if (measurement.cell() == scenario && measurement.system() == system && value != null) {
+            if (measurement.scenario() == scenario && measurement.system() == system && value != null) {
                 values.put(measurement.repetition(), value);
             }
         }

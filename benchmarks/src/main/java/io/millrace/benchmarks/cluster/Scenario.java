@@ -97,13 +97,13 @@ enum Scenario {
                             Metric.SERVER_RSS);
                 case FAN_OUT -> List.of(Metric.READ_BY_ALL, Metric.SERVER_CPU, Metric.CLIENT_CPU);
                 case DELIVERY ->
-                    List.of(Metric.HANDLED_P50, Metric.HANDLED_P99, Metric.HANDLED_P999, Metric.SERVER_CPU);
+                    List.of(Metric.END_TO_END_P50, Metric.END_TO_END_P99, Metric.END_TO_END_P999, Metric.SERVER_CPU);
                 case REBALANCE ->
                     List.of(
-                            Metric.PAUSE_KEPT,
+                            Metric.PAUSE_RETAINED,
                             Metric.PAUSE_MOVED,
-                            Metric.PAUSE_QUIET,
-                            Metric.UNTIL_MOVED,
+                            Metric.PAUSE_BASELINE,
+                            Metric.REBALANCE_TIME,
                             Metric.MOVED);
                 case BATCH ->
                     List.of(

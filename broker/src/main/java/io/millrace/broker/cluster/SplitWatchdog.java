@@ -113,12 +113,12 @@ public final class SplitWatchdog extends AbstractBehavior<SplitWatchdog.Command>
 
     private Behavior<Command> onProbe() {
         BrokerStatus status = self.get();
-        Set<Integer> here = status.availableBrokers();
-        if (here.isEmpty()) {
+        Set<Integer> local = status.availableBrokers();
+        if (local.isEmpty()) {
             return this;
         }
         status.cluster().orElseThrow().members().httpEndpoints().forEach((broker, http) -> {
-            boolean missing = broker != status.brokerId() && !(here.contains(broker) && connected.test(broker));
+            boolean missing = broker != status.brokerId() && !(local.contains(broker) && connected.test(broker));
             if (missing && probesInFlight.add(broker)) {
                 getContext()
                         .pipeToSelf(
@@ -140,8 +140,8 @@ public final class SplitWatchdog extends AbstractBehavior<SplitWatchdog.Command>
             logForeign(probed.brokerId(), peer);
             return this;
         }
-        boolean isMemberThere = peer.members().stream().anyMatch(node -> node.brokerId() == status.brokerId());
-        if (isMemberThere || !isGreater(peer.availableBrokers(), status.availableBrokers())) {
+        boolean isMemberOfPeerCluster = peer.members().stream().anyMatch(node -> node.brokerId() == status.brokerId());
+        if (isMemberOfPeerCluster || !isGreater(peer.availableBrokers(), status.availableBrokers())) {
             return this;
         }
         getContext()
@@ -172,14 +172,14 @@ public final class SplitWatchdog extends AbstractBehavior<SplitWatchdog.Command>
      * Returns whether this side must join the other. This is true for exactly one of two sides. A broker that is on
      * both sides counts for the other one.
      */
-    static boolean isGreater(Set<Integer> there, Set<Integer> here) {
-        Set<Integer> onlyHere = new TreeSet<>(here);
-        onlyHere.removeAll(there);
-        if (there.isEmpty() || onlyHere.isEmpty()) {
+    static boolean isGreater(Set<Integer> remote, Set<Integer> local) {
+        Set<Integer> localOnly = new TreeSet<>(local);
+        localOnly.removeAll(remote);
+        if (remote.isEmpty() || localOnly.isEmpty()) {
             return false;
         }
-        return there.size() == onlyHere.size()
-                ? Collections.min(there) < Collections.min(onlyHere)
-                : there.size() > onlyHere.size();
+        return remote.size() == localOnly.size()
+                ? Collections.min(remote) < Collections.min(localOnly)
+                : remote.size() > localOnly.size();
     }
 }

@@ -244,17 +244,17 @@ public final class SettingsLoader {
         return "unknown setting " + key + " (" + origin + ")" + didYouMean(key, known.keySet());
     }
 
-    private static String didYouMean(String given, Iterable<String> candidates) {
+    private static String didYouMean(String unknownKey, Iterable<String> candidates) {
         // The most common errors are a missing or wrong section, and then typos.
-        String lastPart = given.substring(given.lastIndexOf('.') + 1);
+        String lastPart = unknownKey.substring(unknownKey.lastIndexOf('.') + 1);
         TreeSet<String> sameName = new TreeSet<>();
         Optional<String> nearest = Optional.empty();
-        int distanceMin = Math.max(2, given.length() / 5) + 1;
+        int distanceMin = Math.max(2, unknownKey.length() / 5) + 1;
         for (String candidate : candidates) {
             if (candidate.endsWith("." + lastPart)) {
                 sameName.add(candidate);
             }
-            int distance = distance(given, candidate);
+            int distance = distance(unknownKey, candidate);
             if (distance < distanceMin) {
                 distanceMin = distance;
                 nearest = Optional.of(candidate);

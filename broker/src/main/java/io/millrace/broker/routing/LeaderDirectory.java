@@ -64,7 +64,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     /** A batch of claims from another broker's directory, which expects an acknowledgement. */
     @SerialName("leader-directory.update")
-    record Claims(String clusterId, long number, List<Claim> claims, ActorRef<Command> from)
+    record Claims(String clusterId, long batchNumber, List<Claim> claims, ActorRef<Command> from)
             implements Command, JacksonSerializable {
         Claims {
             claims = List.copyOf(claims);
@@ -84,7 +84,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
 
     /** The acknowledgement of a batch of claims. */
     @SerialName("leader-directory.ack")
-    record Heard(long number, ActorRef<Command> by) implements Command, JacksonSerializable {}
+    record ClaimsAck(long batchNumber, ActorRef<Command> from) implements Command, JacksonSerializable {}
 
     private enum Resend implements Command {
         INSTANCE
@@ -141,7 +141,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         return newReceiveBuilder()
                 .onMessage(Observed.class, this::onObserved)
                 .onMessage(Claims.class, this::onClaims)
-                .onMessage(Heard.class, this::onAcknowledged)
+                .onMessage(ClaimsAck.class, this::onAcknowledged)
                 .onMessageEquals(Resend.INSTANCE, this::onResend)
                 .onMessage(Reachability.class, this::onReachability)
                 .onMessage(BrokerRemoved.class, this::onBrokerRemoved)
@@ -202,7 +202,7 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
                 notifySubscribers(claim.key());
             }
         }
-        message.from().tell(new Heard(message.number(), getContext().getSelf()));
+        message.from().tell(new ClaimsAck(message.batchNumber(), getContext().getSelf()));
         return this;
     }
 
@@ -299,11 +299,11 @@ public final class LeaderDirectory extends AbstractBehavior<LeaderDirectory.Comm
         }
     }
 
-    private Behavior<Command> onAcknowledged(Heard message) {
-        PendingLeaderUpdates claims = peers.get(message.by());
+    private Behavior<Command> onAcknowledged(ClaimsAck message) {
+        PendingLeaderUpdates claims = peers.get(message.from());
         if (claims != null) {
-            claims.acknowledge(message.number());
-            sendNextBatch(message.by(), claims);
+            claims.acknowledge(message.batchNumber());
+            sendNextBatch(message.from(), claims);
         }
         return this;
     }

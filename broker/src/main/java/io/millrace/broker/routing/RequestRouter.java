@@ -235,10 +235,10 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
             fail(request, new ApiError.Overloaded("the queue of " + target + " is full", overloaded.limitBytes()));
         } else if (reply instanceof PartitionReply.DiskFull) {
             fail(request, new ApiError.DiskFull(target.topic(), target.partition()));
-        } else if (reply instanceof PartitionReply.NotEnoughReplicas few) {
+        } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {
             fail(
                     request,
-                    new ApiError.NotEnoughReplicas(target.topic(), target.partition(), few.inSync(), few.required()));
+                    new ApiError.NotEnoughReplicas(target.topic(), target.partition(), notEnough.inSync(), notEnough.required()));
         } else if (reply instanceof PartitionReply.SequenceRejected refused) {
             fail(request, toApiError(refused, target));
         } else if (reply instanceof PartitionReply.OffsetOutOfRange range
@@ -358,9 +358,9 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         if (refused.verdict() instanceof SequenceVerdict.Fenced fenced) {
             return new ApiError.ProducerFenced(
                     target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
-        } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder gap) {
+        } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder outOfOrder) {
             return new ApiError.OutOfOrderSequence(
-                    target.topic(), target.partition(), producerId, batch.baseSequence(), gap.expectedSequence());
+                    target.topic(), target.partition(), producerId, batch.baseSequence(), outOfOrder.expectedSequence());
         } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
             return new ApiError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
         }

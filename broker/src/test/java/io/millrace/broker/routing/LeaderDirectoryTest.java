@@ -169,11 +169,11 @@ class LeaderDirectoryTest {
     @Test
     void claimsAreSerializable() {
         LeaderDirectory.Claim leads = new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef);
-        LeaderDirectory.Claim gaveUp = new LeaderDirectory.Claim(7, 1, 3, OTHER, null);
+        LeaderDirectory.Claim withdrawn = new LeaderDirectory.Claim(7, 1, 3, OTHER, null);
 
         var unused = KIT.serializationTestKit()
-                .verifySerialization(new LeaderDirectory.Claims("c", 1, List.of(leads, gaveUp), peer.ref()), true);
-        var unusedToo = KIT.serializationTestKit().verifySerialization(new LeaderDirectory.Heard(1, peer.ref()), true);
+                .verifySerialization(new LeaderDirectory.Claims("c", 1, List.of(leads, withdrawn), peer.ref()), true);
+        var unusedAck = KIT.serializationTestKit().verifySerialization(new LeaderDirectory.ClaimsAck(1, peer.ref()), true);
     }
 
     @Test
@@ -212,7 +212,7 @@ class LeaderDirectoryTest {
         directory.tell(new LeaderDirectory.Claims(
                 "c", 12, List.of(new LeaderDirectory.Claim(7, 0, 3, OTHER, remoteRef)), peer.ref()));
 
-        peer.expectMessage(new LeaderDirectory.Heard(12, directory));
+        peer.expectMessage(new LeaderDirectory.ClaimsAck(12, directory));
     }
 
     @Test
@@ -229,7 +229,7 @@ class LeaderDirectoryTest {
     }
 
     private void acknowledge(LeaderDirectory.Claims claims) {
-        directory.tell(new LeaderDirectory.Heard(claims.number(), peer.ref()));
+        directory.tell(new LeaderDirectory.ClaimsAck(claims.batchNumber(), peer.ref()));
     }
 
     private void observe(long term, OptionalInt leader, @Nullable ActorRef<PartitionCommand> ref) {
@@ -260,7 +260,7 @@ class LeaderDirectoryTest {
     /** Receives the next claim and acknowledges it. */
     private LeaderDirectory.Claim nextClaim(TestProbe<LeaderDirectory.Command> by) {
         LeaderDirectory.Claims claims = by.expectMessageClass(LeaderDirectory.Claims.class);
-        directory.tell(new LeaderDirectory.Heard(claims.number(), by.ref()));
+        directory.tell(new LeaderDirectory.ClaimsAck(claims.batchNumber(), by.ref()));
         return claims.claims().get(0);
     }
 }

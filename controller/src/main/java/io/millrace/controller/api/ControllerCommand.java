@@ -155,7 +155,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     @SerialName("controller.rebalance-replicas")
     record RebalanceReplicas(Mode mode, long timeoutMillis, ActorRef<ControllerReply> replyTo) implements Request {
         public enum Mode {
-            BEGIN,
+            START,
             /** Only report the plan, immediately. */
             DRY_RUN,
             /** Start no more reassignments, and cancel those in progress. */
@@ -164,9 +164,9 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     }
 
     /**
-     * Reassigns partitions to other brokers. Replies: {@link ControllerReply.MovePlan},
+     * Reassigns partitions to other brokers. Replies: {@link ControllerReply.ReassignmentsPlanned},
      * {@link ControllerReply.UnknownTopic}, {@link ControllerReply.UnknownPartition},
-     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Rejected}, {@link ControllerReply.Unavailable},
      * {@link ControllerReply.OutcomeUnknown}.
      *
      * @param replace whether to replace reassignments in progress that have another target; otherwise the request is
@@ -212,8 +212,8 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     }
 
     /**
-     * Starts or stops draining a broker. Replies: {@link ControllerReply.MovePlan},
-     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
+     * Starts or stops draining a broker. Replies: {@link ControllerReply.ReassignmentsPlanned},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Rejected}, {@link ControllerReply.Unavailable},
      * {@link ControllerReply.OutcomeUnknown}.
      *
      * @param dryRun only report the plan
@@ -225,7 +225,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
 
     /**
      * Permanently removes a drained and stopped broker. Replies: {@link ControllerReply.Changed},
-     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Refused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.UnknownBroker}, {@link ControllerReply.Rejected}, {@link ControllerReply.Unavailable},
      * {@link ControllerReply.OutcomeUnknown}.
      */
     @SerialName("controller.unregister-broker")
@@ -234,7 +234,7 @@ public sealed interface ControllerCommand extends JacksonSerializable {
     /**
      * Adds a broker to the metadata voters, or removes it. The reply comes when the new target is committed. Replies:
      * {@link ControllerReply.Changed}, {@link ControllerReply.UnknownBroker},
-     * {@link ControllerReply.VoterChangeRefused}, {@link ControllerReply.Unavailable},
+     * {@link ControllerReply.VoterChangeRejected}, {@link ControllerReply.Unavailable},
      * {@link ControllerReply.OutcomeUnknown}.
      *
      * @param voter whether the broker should vote

@@ -55,12 +55,12 @@ public sealed interface ControllerReply extends JacksonSerializable {
     /**
      * The leadership transfers that were started or, in a dry run, would be.
      *
-     * @param carried each broker's load before the transfers, relative to a mean of 1
-     * @param carriedAfter each broker's load afterwards
+     * @param loadBefore each broker's load before the transfers, relative to a mean of 1
+     * @param loadAfter each broker's load afterwards
      */
     @SerialName("controller-reply.leaders-planned")
     record LeadersPlanned(
-            List<LeaderMove> moves, NavigableMap<Integer, Double> carried, NavigableMap<Integer, Double> carriedAfter)
+            List<LeaderMove> moves, NavigableMap<Integer, Double> loadBefore, NavigableMap<Integer, Double> loadAfter)
             implements ControllerReply {
         public LeadersPlanned {
             moves = List.copyOf(moves);
@@ -72,16 +72,16 @@ public sealed interface ControllerReply extends JacksonSerializable {
      *
      * @param before the current share of each broker that may host replicas
      * @param after the shares after all reassignments
-     * @param advised whether the imbalance is large enough to be worth fixing
-     * @param underWay whether a rebalance is in progress
+     * @param recommended whether the imbalance is large enough to be worth fixing
+     * @param inProgress whether a rebalance is in progress
      */
     @SerialName("controller-reply.replicas-planned")
     record ReplicasPlanned(
             List<PlannedReassignment> moves,
             NavigableMap<Integer, ReplicaBalancer.Share> before,
             NavigableMap<Integer, ReplicaBalancer.Share> after,
-            boolean advised,
-            boolean underWay,
+            boolean recommended,
+            boolean inProgress,
             long metadataIndex)
             implements Plan {
         public ReplicasPlanned {
@@ -90,7 +90,7 @@ public sealed interface ControllerReply extends JacksonSerializable {
 
         @Override
         public ReplicasPlanned withMetadataIndex(long index) {
-            return new ReplicasPlanned(moves, before, after, advised, underWay, index);
+            return new ReplicasPlanned(moves, before, after, recommended, inProgress, index);
         }
     }
 
@@ -141,19 +141,19 @@ public sealed interface ControllerReply extends JacksonSerializable {
      * @param after the shares once these reassignments are complete as well
      */
     @SerialName("controller-reply.reassignment-plan")
-    record MovePlan(
+    record ReassignmentsPlanned(
             List<PlannedReassignment> moves,
             NavigableMap<Integer, ReplicaBalancer.Share> before,
             NavigableMap<Integer, ReplicaBalancer.Share> after,
             long metadataIndex)
             implements Plan {
-        public MovePlan {
+        public ReassignmentsPlanned {
             moves = List.copyOf(moves);
         }
 
         @Override
-        public MovePlan withMetadataIndex(long index) {
-            return new MovePlan(moves, before, after, index);
+        public ReassignmentsPlanned withMetadataIndex(long index) {
+            return new ReassignmentsPlanned(moves, before, after, index);
         }
     }
 
@@ -196,23 +196,23 @@ public sealed interface ControllerReply extends JacksonSerializable {
     record UnknownBroker(int brokerId) implements ControllerReply {}
 
     @SerialName("controller-reply.leader-not-transferred")
-    record LeaderNotTransferred(String topic, int partition, int brokerId, TransferFailure why)
+    record LeaderNotTransferred(String topic, int partition, int brokerId, TransferFailure reason)
             implements ControllerReply {}
 
     /** The request is valid but cannot be executed in the current state. */
     @SerialName("controller-reply.rejected")
-    record Refused(String problem) implements ControllerReply {}
+    record Rejected(String problem) implements ControllerReply {}
 
     /** The voter change is not possible or not safe now. */
     @SerialName("controller-reply.voter-change-rejected")
-    record VoterChangeRefused(String problem) implements ControllerReply {}
+    record VoterChangeRejected(String problem) implements ControllerReply {}
 
     @SerialName("controller-reply.wrong-cluster")
     record WrongCluster(String expected, String actual) implements ControllerReply {}
 
-    /** @param by the address of the broker that uses this id */
+    /** @param address the address of the broker that uses this id */
     @SerialName("controller-reply.broker-id-taken")
-    record BrokerIdTaken(int brokerId, String by) implements ControllerReply {}
+    record BrokerIdTaken(int brokerId, String address) implements ControllerReply {}
 
     // Retriable
 

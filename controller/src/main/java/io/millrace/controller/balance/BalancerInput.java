@@ -35,7 +35,7 @@ public record BalancerInput(
         Map<PartitionId, LeaderReport> leaders = new HashMap<>();
         for (LoadReport report : reports.values()) {
             for (TopicLoad topic : report.load().topics()) {
-                for (PartitionLoad load : topic.led()) {
+                for (PartitionLoad load : topic.partitions()) {
                     leaders.merge(
                             new PartitionId(topic.topicId(), load.partition()),
                             new LeaderReport(report.load().brokerId(), load, report.receivedMillis()),
@@ -80,7 +80,7 @@ public record BalancerInput(
     public int underReplicated() {
         return offlinePartitions()
                 + (int) reachableLeaders().values().stream()
-                        .filter(leaders -> leaders.load().behind() > 0)
+                        .filter(leaders -> leaders.load().laggingReplicas() > 0)
                         .count();
     }
 

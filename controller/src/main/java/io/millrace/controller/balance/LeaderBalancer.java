@@ -144,7 +144,7 @@ public final class LeaderBalancer {
                 BalancerInput.LeaderReport known = led.get(new PartitionId(topic.id(), partition));
                 if (known == null) {
                     return Optional.of("partition " + topic.name() + "-" + partition + " has no leader");
-                } else if (known.load().behind() > 0) {
+                } else if (known.load().laggingReplicas() > 0) {
                     return Optional.of("a replica of partition " + topic.name() + "-" + partition + " is behind");
                 }
             }

@@ -7,7 +7,7 @@ import com.fasterxml.jackson.annotation.JsonFormat;
  * thousands.
  *
  * @param sizeBytes the size of the leader's log
- * @param behind the number of other members that are unresponsive or lack entries committed a second ago
+ * @param laggingReplicas the number of other members that are unresponsive or lack entries committed a second ago
  * @param bytesInPerSecond produced bytes as received by the leader; all rates are smoothed over about 30 seconds
  * @param bytesOutPerSecond bytes fetched by consumers, excluding replication
  * @param requestsPerSecond produce and fetch requests
@@ -16,7 +16,7 @@ import com.fasterxml.jackson.annotation.JsonFormat;
 public record PartitionLoad(
         int partition,
         long sizeBytes,
-        int behind,
+        int laggingReplicas,
         long bytesInPerSecond,
         long bytesOutPerSecond,
         long requestsPerSecond) {}

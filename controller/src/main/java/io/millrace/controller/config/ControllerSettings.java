@@ -19,7 +19,7 @@ import java.util.Optional;
  * @param claimTimeout the time after which a claim without a response is repeated
  * @param deposedPause how long a superseded controller waits before it claims a new epoch. A claim needs the metadata
  *     quorum, so the pause only limits how often two controllers alternate.
- * @param decisionsKept the number of recent decisions kept for inspection
+ * @param decisionLogSize the number of recent decisions kept for inspection
  * @param cycle the interval of the controller's background tasks
  * @param leaderBalance empty to transfer leadership only on request
  * @param reassignments the settings for automatic reassignments
@@ -32,7 +32,7 @@ public record ControllerSettings(
         Duration retryDelayMax,
         Duration claimTimeout,
         Duration deposedPause,
-        int decisionsKept,
+        int decisionLogSize,
         Duration cycle,
         Optional<BalancerSettings> leaderBalance,
         ReassignmentSettings reassignments) {
@@ -90,7 +90,7 @@ public record ControllerSettings(
                 retryDelayMax,
                 claimTimeout,
                 deposedPause,
-                decisionsKept,
+                decisionLogSize,
                 cycle,
                 leaderBalance,
                 changed);
@@ -111,7 +111,7 @@ public record ControllerSettings(
         check(retryDelayMax.compareTo(retryDelayMin) >= 0, "retryDelayMax must be at least retryDelayMin");
         check(isPositive(claimTimeout), "claimTimeout must be positive");
         check(isPositive(deposedPause), "deposedPause must be positive");
-        check(decisionsKept >= 1, "decisionsKept must be at least 1");
+        check(decisionLogSize >= 1, "decisionsKept must be at least 1");
         check(isPositive(cycle), "cycle must be positive");
     }
 
@@ -125,7 +125,7 @@ public record ControllerSettings(
                 retryDelayMax,
                 claimTimeout,
                 deposedPause,
-                decisionsKept,
+                decisionLogSize,
                 newCycle,
                 newLeaderBalance,
                 reassignments);

@@ -192,7 +192,7 @@ public final class LeaderBalanceManager {
         for (LoadReport report : reports.values()) {
             boolean isLeader = report.load().topics().stream()
                     .filter(load -> load.topicId() == topic.id())
-                    .flatMap(load -> load.led().stream())
+                    .flatMap(load -> load.partitions().stream())
                     .anyMatch(load -> load.partition() == partition);
             if (isLeader && topic.replicas(partition).contains(report.load().brokerId())) {
                 found = report.load().brokerId();

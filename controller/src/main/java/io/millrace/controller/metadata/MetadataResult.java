@@ -51,9 +51,9 @@ public sealed interface MetadataResult {
     /**
      * Rejected: another broker has registered this id in the meantime.
      *
-     * @param by the client endpoint of that broker
+     * @param address the client endpoint of that broker
      */
-    record BrokerIdTaken(int brokerId, Endpoint by) implements MetadataResult {}
+    record BrokerIdTaken(int brokerId, Endpoint address) implements MetadataResult {}
 
     /** Rejected: the command is invalid. A correct controller never proposes such a command. */
     record Invalid(String problem) implements MetadataResult {}

@@ -22,7 +22,7 @@ import java.util.stream.IntStream;
  *     {@link #effectiveReplicationFactor}
  * @param partitions the replicas of each partition, in order, the preferred leader first
  * @param settings the overrides as given; {@link TopicSettings} parses them
- * @param grown for each expansion, the first added partition and the index of the log entry that added it
+ * @param expansions for each expansion, the first added partition and the index of the log entry that added it
  * @param reassignments the latest reassignment of each partition that has ever had one, by partition number
  */
 public record TopicMetadata(
@@ -32,12 +32,12 @@ public record TopicMetadata(
         int replicationFactor,
         List<List<Integer>> partitions,
         NavigableMap<String, String> settings,
-        NavigableMap<Integer, Long> grown,
+        NavigableMap<Integer, Long> expansions,
         NavigableMap<Integer, Reassignment> reassignments) {
     public TopicMetadata {
         partitions = partitions.stream().map(List::copyOf).toList();
         settings = Collections.unmodifiableNavigableMap(new TreeMap<>(settings));
-        grown = Collections.unmodifiableNavigableMap(new TreeMap<>(grown));
+        expansions = Collections.unmodifiableNavigableMap(new TreeMap<>(expansions));
         reassignments = Collections.unmodifiableNavigableMap(new TreeMap<>(reassignments));
     }
 
@@ -65,16 +65,16 @@ public record TopicMetadata(
     TopicMetadata altered(NavigableMap<String, String> newSettings, List<List<Integer>> added, long index) {
         List<List<Integer>> all = new ArrayList<>(partitions);
         all.addAll(added);
-        NavigableMap<Integer, Long> growth = new TreeMap<>(grown);
+        NavigableMap<Integer, Long> newExpansions = new TreeMap<>(expansions);
         if (!added.isEmpty()) {
-            growth.put(partitions.size(), index);
+            newExpansions.put(partitions.size(), index);
         }
-        return new TopicMetadata(name, id, uuid, replicationFactor, all, newSettings, growth, reassignments);
+        return new TopicMetadata(name, id, uuid, replicationFactor, all, newSettings, newExpansions, reassignments);
     }
 
     /** Returns the index of the log entry that created this partition. */
     public long createdAt(int partition) {
-        Map.Entry<Integer, Long> expansion = grown.floorEntry(partition);
+        Map.Entry<Integer, Long> expansion = expansions.floorEntry(partition);
         return expansion == null ? id : expansion.getValue();
     }
 
@@ -161,7 +161,7 @@ public record TopicMetadata(
     public boolean hasReplicaOn(int brokerId, int partition) {
         return replicas(partition).contains(brokerId)
                 || reassignment(partition)
-                        .filter(known -> known.former().contains(brokerId)
+                        .filter(known -> known.supersededTargets().contains(brokerId)
                                 || known.target()
                                         .filter(target -> target.contains(brokerId))
                                         .isPresent())
@@ -173,7 +173,7 @@ public record TopicMetadata(
      * never change.
      */
     public List<Integer> bootstrapReplicas(int partition) {
-        return reassignment(partition).map(Reassignment::founders).orElseGet(() -> replicas(partition));
+        return reassignment(partition).map(Reassignment::bootstrapReplicas).orElseGet(() -> replicas(partition));
     }
 
     /** @param index the index of the log entry that sets the targets */
@@ -185,13 +185,13 @@ public record TopicMetadata(
             after.put(
                     requested.partition(),
                     new Reassignment(
-                            known.map(Reassignment::founders).orElse(current),
+                            known.map(Reassignment::bootstrapReplicas).orElse(current),
                             Optional.of(requested.target()),
                             requested.cause(),
                             index,
                             former(current, known, requested.target())));
         }
-        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, grown, after);
+        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, expansions, after);
     }
 
     /**
@@ -201,7 +201,7 @@ public record TopicMetadata(
     private static List<Integer> former(List<Integer> current, Optional<Reassignment> before, List<Integer> target) {
         NavigableSet<Integer> former = new TreeSet<>();
         before.ifPresent(known -> {
-            former.addAll(known.former());
+            former.addAll(known.supersededTargets());
             known.target().ifPresent(former::addAll);
         });
         former.removeAll(target);
@@ -223,15 +223,15 @@ public record TopicMetadata(
                         isUniform ? moved.get(0).size() : replicationFactor,
                         moved,
                         settings,
-                        grown,
+                        expansions,
                         reassignments)
                 .withReassignment(
-                        partition, new Reassignment(done.founders(), Optional.empty(), done.cause(), done.index()));
+                        partition, new Reassignment(done.bootstrapReplicas(), Optional.empty(), done.cause(), done.index()));
     }
 
     private TopicMetadata withReassignment(int partition, Reassignment reassignment) {
         NavigableMap<Integer, Reassignment> after = new TreeMap<>(reassignments);
         after.put(partition, reassignment);
-        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, grown, after);
+        return new TopicMetadata(name, id, uuid, replicationFactor, partitions, settings, expansions, after);
     }
 }

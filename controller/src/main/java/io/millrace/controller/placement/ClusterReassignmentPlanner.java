@@ -208,8 +208,8 @@ public final class ClusterReassignmentPlanner {
             topic.targetReplicas(partition).forEach(returned::remove);
             ReassignmentCause cause =
                     topic.reassignment(partition).orElseThrow().cause();
-            String what = cause == ReassignmentCause.BROKER_LOST ? " back" : " no longer draining";
-            add(topic, partition, topic.replicas(partition), cause, brokers(returned) + what);
+            String state = cause == ReassignmentCause.BROKER_LOST ? " back" : " no longer draining";
+            add(topic, partition, topic.replicas(partition), cause, brokers(returned) + state);
         } else if (shouldGrow(topic, partition)) {
             add(
                     topic,

@@ -50,7 +50,7 @@ public final class ReplicaBalancer {
      * @param sizeBytes the size of its replicas, as reported by their leaders
      * @param relativeLoad its weighted load per unit of capacity, relative to a mean of 1
      */
-    public record Share(int replicas, int preferred, long bytesInPerSecond, long sizeBytes, double carried) {}
+    public record Share(int replicas, int preferred, long bytesInPerSecond, long sizeBytes, double relativeLoad) {}
 
     /**
      * A rebalancing plan.
@@ -58,14 +58,14 @@ public final class ReplicaBalancer {
      * @param moves the reassignments in execution order; empty if the cluster is balanced or rebalancing is blocked
      * @param blockedReason why no reassignments are allowed; empty if they are
      * @param before the share of each broker that may host replicas
-     * @param advised whether the imbalance or a rack violation justifies an automatic rebalance
+     * @param recommended whether the imbalance or a rack violation justifies an automatic rebalance
      */
     public record Plan(
             List<PlannedReassignment> moves,
             Optional<String> blockedReason,
             NavigableMap<Integer, Share> before,
             NavigableMap<Integer, Share> after,
-            boolean advised) {
+            boolean recommended) {
         public Plan {
             moves = List.copyOf(moves);
         }
@@ -162,10 +162,10 @@ public final class ReplicaBalancer {
         NavigableMap<Integer, Share> before = planner.shares();
         Optional<String> blockedReason = planner.blockedReason(alive);
         List<PlannedReassignment> moves = blockedReason.isPresent() ? List.of() : planner.moves(movesMax);
-        boolean advised = !moves.isEmpty()
+        boolean recommended = !moves.isEmpty()
                 && (planner.anyRackViolation
-                        || before.values().stream().anyMatch(share -> Math.abs(share.carried() - 1) > THRESHOLD));
-        return new Plan(moves, blockedReason, before, planner.shares(), advised);
+                        || before.values().stream().anyMatch(share -> Math.abs(share.relativeLoad() - 1) > THRESHOLD));
+        return new Plan(moves, blockedReason, before, planner.shares(), recommended);
     }
 
     /** Returns the share of every registered broker, including draining ones. */

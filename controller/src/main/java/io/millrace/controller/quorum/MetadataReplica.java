@@ -324,10 +324,10 @@ public final class MetadataReplica extends AbstractBehavior<ReplicaMessage> {
             readNext();
         } else if (event instanceof RaftEvent.ProposalAppended appended) {
             proposals.onAppended(appended.proposalId(), appended.index(), leaderTerm);
-        } else if (event instanceof RaftEvent.ProposalRefused refused) {
+        } else if (event instanceof RaftEvent.ProposalRejected refused) {
             proposals.onRejected(refused.proposalId());
-        } else if (event instanceof RaftEvent.CorruptionDetected damaged) {
-            corruption = damaged.problem();
+        } else if (event instanceof RaftEvent.CorruptionDetected detected) {
+            corruption = detected.problem();
             getContext().getLog().error("The local metadata log is corrupted: {}", corruption);
         } else if (event instanceof RaftEvent.Quarantined) {
             restartsOnTermination = true;

@@ -39,8 +39,8 @@ public final class MetadataStateMachine implements StateMachine {
             Membership membership = MembershipCodec.decode(entry.payload());
             metadata = metadata.applyConfiguration(
                     entry.index(),
-                    brokersIn(membership, MemberType.VOTER, MemberType.RETURNING),
-                    brokersIn(membership, MemberType.RETURNING));
+                    brokersIn(membership, MemberType.VOTER, MemberType.REJOINING),
+                    brokersIn(membership, MemberType.REJOINING));
             return Optional.empty();
         } else if (entry.type() != EntryType.DATA) {
             metadata = metadata.skip(entry.index());

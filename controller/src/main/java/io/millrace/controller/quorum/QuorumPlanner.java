@@ -87,9 +87,9 @@ public final class QuorumPlanner {
             return known ? unchanged() : new Respond(new ControllerReply.UnknownBroker(broker));
         }
         NavigableSet<Integer> excluded = with(quorum.excluded(), broker);
-        NavigableSet<Integer> rest = without(quorum.target(), broker);
-        int wanted = Math.max(rest.size(), Math.min(quorum.target().size(), quorumSize));
-        NavigableSet<Integer> target = plan(rest, excluded, Set.of(), wanted);
+        NavigableSet<Integer> remaining = without(quorum.target(), broker);
+        int wanted = Math.max(remaining.size(), Math.min(quorum.target().size(), quorumSize));
+        NavigableSet<Integer> target = plan(remaining, excluded, Set.of(), wanted);
         return target.isEmpty()
                 ? reject("broker " + broker
                         + " is the only voter, and no other broker can replace it; start another broker first")
@@ -181,7 +181,7 @@ public final class QuorumPlanner {
     }
 
     private static ControllerResult reject(String problem) {
-        return new Respond(new ControllerReply.VoterChangeRefused(problem));
+        return new Respond(new ControllerReply.VoterChangeRejected(problem));
     }
 
     private static int largestOddUpTo(int limit) {

@@ -41,7 +41,7 @@ public final class AutoReassignments {
                             + voters.get().target(),
                     voters.get()));
         }
-        List<PlannedReassignment> all = ClusterReassignmentPlanner.plan(metadata, live.ids(), live.full(), lost)
+        List<PlannedReassignment> all = ClusterReassignmentPlanner.plan(metadata, live.ids(), live.fullDisks(), lost)
                 .moves();
         if (all.isEmpty()) {
             all = balance.next(metadata, live);

@@ -103,7 +103,7 @@ public final class ReassignmentDecisions {
         MetadataCommand.ReassignPartitions command = new MetadataCommand.ReassignPartitions(
                 metadata.controllerEpoch(),
                 moves.stream().map(PlannedReassignment::toTarget).toList());
-        ControllerReply.MovePlan plan = planOf(moves, metadata, weights);
+        ControllerReply.ReassignmentsPlanned plan = planOf(moves, metadata, weights);
         return moves.isEmpty() || request.dryRun() ? new Respond(plan) : new Submit(command, Optional.of(plan));
     }
 
@@ -122,7 +122,7 @@ public final class ReassignmentDecisions {
             return new Respond(new ControllerReply.InvalidReplicationFactor(request.replicationFactor(), brokers));
         }
         List<List<Integer>> resized = ClusterReassignmentPlanner.resized(
-                metadata, live.ids(), live.full(), topic.get(), request.replicationFactor());
+                metadata, live.ids(), live.fullDisks(), topic.get(), request.replicationFactor());
         List<ControllerCommand.Destination> destinations = IntStream.range(0, resized.size())
                 .mapToObj(partition ->
                         new ControllerCommand.Destination(topic.get().name(), partition, resized.get(partition)))
@@ -162,7 +162,7 @@ public final class ReassignmentDecisions {
                         .filter(target -> !target.equals(destination.brokers()))
                         .isPresent())
                 .filter(existing -> existing.cause() != ReassignmentCause.BALANCE)
-                .map(existing -> new ControllerReply.Refused(
+                .map(existing -> new ControllerReply.Rejected(
                         topic.name() + "-" + destination.partition() + " is already being reassigned to "
                                 + PlannedReassignment.ids(existing.target().orElseThrow())
                                 + switch (existing.cause()) {
@@ -176,7 +176,7 @@ public final class ReassignmentDecisions {
 
     private static Optional<ControllerReply> validateCancellation(TopicMetadata topic, int partition) {
         return topic.target(partition).isEmpty()
-                ? Optional.of(new ControllerReply.Refused(topic.name() + "-" + partition + " is not being reassigned"))
+                ? Optional.of(new ControllerReply.Rejected(topic.name() + "-" + partition + " is not being reassigned"))
                 : Optional.empty();
     }
 
@@ -191,25 +191,25 @@ public final class ReassignmentDecisions {
             if (metadata.broker(broker).isEmpty()) {
                 return Optional.of(new ControllerReply.UnknownBroker(broker));
             } else if (!brokers.add(broker)) {
-                return Optional.of(new ControllerReply.Refused(name + " cannot have two replicas on broker " + broker));
+                return Optional.of(new ControllerReply.Rejected(name + " cannot have two replicas on broker " + broker));
             }
             // an existing replica may stay regardless of its broker's state
             boolean isNew = !topic.hasReplicaOn(broker, destination.partition());
             if (isNew && metadata.stateOf(broker) == BrokerState.DRAINING) {
-                return Optional.of(new ControllerReply.Refused("broker " + broker + " is draining"));
+                return Optional.of(new ControllerReply.Rejected("broker " + broker + " is draining"));
             } else if (isNew && !live.contains(broker)) {
-                return Optional.of(new ControllerReply.Refused("broker " + broker + " cannot be reached"));
+                return Optional.of(new ControllerReply.Rejected("broker " + broker + " cannot be reached"));
             }
         }
         List<Integer> replicas = topic.replicas(destination.partition());
         if (!live.containsMajorityOf(replicas)) {
             return Optional.of(
-                    new ControllerReply.Refused(name + " cannot be reassigned because a majority of its brokers "
+                    new ControllerReply.Rejected(name + " cannot be reassigned because a majority of its brokers "
                             + replicas + " is unreachable; start them first"));
         }
         return TopicSettings.of(topic.settings())
                 .validateReplicationFactor(destination.brokers().size())
-                .map(problem -> new ControllerReply.Refused(name + ": " + problem));
+                .map(problem -> new ControllerReply.Rejected(name + ": " + problem));
     }
 
     /** Changes a broker's state. Only the state is written; the reassignments are derived from it later. */
@@ -227,10 +227,10 @@ public final class ReassignmentDecisions {
         ClusterMetadata marked =
                 metadata.apply(metadata.appliedIndex() + 1, command).next();
         ClusterReassignmentPlanner.Plan moves =
-                ClusterReassignmentPlanner.plan(marked, live.ids(), live.full(), Set.of());
+                ClusterReassignmentPlanner.plan(marked, live.ids(), live.fullDisks(), Set.of());
         if (request.state() == BrokerState.DRAINING) {
             List<ClusterReassignmentPlanner.BlockedPartition> blocked = new ArrayList<>(moves.blocked());
-            blocked.removeAll(ClusterReassignmentPlanner.plan(metadata, live.ids(), live.full(), Set.of())
+            blocked.removeAll(ClusterReassignmentPlanner.plan(metadata, live.ids(), live.fullDisks(), Set.of())
                     .blocked());
             if (!blocked.isEmpty()) {
                 return reject("broker " + broker + " cannot be drained: " + describeBlocked(blocked));
@@ -240,7 +240,7 @@ public final class ReassignmentDecisions {
                 return reject("broker " + broker + " cannot be drained: " + quorumProblem.get());
             }
         }
-        ControllerReply.MovePlan plan = planOf(moves.moves(), metadata, weights);
+        ControllerReply.ReassignmentsPlanned plan = planOf(moves.moves(), metadata, weights);
         return request.dryRun() || metadata.stateOf(broker) == request.state()
                 ? new Respond(plan)
                 : new Submit(command, Optional.of(plan));
@@ -287,7 +287,7 @@ public final class ReassignmentDecisions {
         return new Submit(new MetadataCommand.UnregisterBroker(metadata.controllerEpoch(), broker));
     }
 
-    private static ControllerReply.MovePlan planOf(
+    private static ControllerReply.ReassignmentsPlanned planOf(
             List<PlannedReassignment> moves, ClusterMetadata metadata, Supplier<ReplicaWeights> weights) {
         ClusterMetadata after = metadata.apply(
                         metadata.appliedIndex() + 1,
@@ -298,7 +298,7 @@ public final class ReassignmentDecisions {
                                         .toList()))
                 .next();
         ReplicaWeights now = weights.get();
-        return new ControllerReply.MovePlan(
+        return new ControllerReply.ReassignmentsPlanned(
                 moves,
                 ReplicaBalancer.shares(metadata, now),
                 ReplicaBalancer.shares(after, now),
@@ -306,6 +306,6 @@ public final class ReassignmentDecisions {
     }
 
     private static Respond reject(String problem) {
-        return new Respond(new ControllerReply.Refused(problem));
+        return new Respond(new ControllerReply.Rejected(problem));
     }
 }

@@ -33,7 +33,7 @@ public final class ReplicaBalanceManager {
      * Consecutive cycles in which a rebalance must be advised before it starts automatically. This ignores short load
      * spikes.
      */
-    private static final int ADVISED_CYCLES = 6;
+    private static final int RECOMMENDED_CYCLES = 6;
 
     private final Supplier<ControllerSettings.ReassignmentSettings> settings;
 
@@ -47,7 +47,7 @@ public final class ReplicaBalanceManager {
     /** Whether the latest check found nothing left to do. */
     private boolean isDone;
 
-    private int advisedCycles;
+    private int recommendedCycles;
     /** What blocked rebalancing in the latest cycle, if anything. */
     private Optional<String> blockedReason = Optional.empty();
 
@@ -62,7 +62,7 @@ public final class ReplicaBalanceManager {
     public void reset() {
         weights = Optional.empty();
         isDone = false;
-        advisedCycles = 0;
+        recommendedCycles = 0;
     }
 
     /** Returns a human-readable status. */
@@ -77,7 +77,7 @@ public final class ReplicaBalanceManager {
 
     /** Returns the plan for a dry run. */
     public ControllerReply dryRun(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights currentWeights) {
-        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.full(), currentWeights, MOVES_MAX);
+        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), currentWeights, MOVES_MAX);
         return plan.blockedReason().isPresent()
                 ? rejection(plan.blockedReason().get())
                 : toReply(plan, metadata, metadata.rebalancing());
@@ -89,9 +89,9 @@ public final class ReplicaBalanceManager {
             ClusterMetadata metadata,
             LiveBrokers live,
             ReplicaWeights currentWeights) {
-        boolean starts = mode == ControllerCommand.RebalanceReplicas.Mode.BEGIN;
+        boolean starts = mode == ControllerCommand.RebalanceReplicas.Mode.START;
         ReplicaBalancer.Plan plan =
-                ReplicaBalancer.plan(metadata, live.ids(), live.full(), currentWeights, starts ? MOVES_MAX : 0);
+                ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), currentWeights, starts ? MOVES_MAX : 0);
         if (starts && plan.blockedReason().isPresent()) {
             return new ControllerResult.Respond(rejection(plan.blockedReason().get()));
         }
@@ -106,23 +106,23 @@ public final class ReplicaBalanceManager {
 
     /** Returns a non-retriable rejection, because the condition may last a long time. */
     private static ControllerReply rejection(String blockedReason) {
-        return new ControllerReply.Refused("replicas cannot be rebalanced while " + blockedReason);
+        return new ControllerReply.Rejected("replicas cannot be rebalanced while " + blockedReason);
     }
 
     private static ControllerReply.ReplicasPlanned toReply(
             ReplicaBalancer.Plan plan, ClusterMetadata metadata, boolean inProgress) {
         return new ControllerReply.ReplicasPlanned(
-                plan.moves(), plan.before(), plan.after(), plan.advised(), inProgress, metadata.appliedIndex());
+                plan.moves(), plan.before(), plan.after(), plan.recommended(), inProgress, metadata.appliedIndex());
     }
 
     public void cycle(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights currentWeights) {
-        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.full(), currentWeights, 1);
-        advisedCycles = plan.advised() && !metadata.rebalancing() ? advisedCycles + 1 : 0;
+        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), currentWeights, 1);
+        recommendedCycles = plan.recommended() && !metadata.rebalancing() ? recommendedCycles + 1 : 0;
         if (weights.isEmpty() || !metadata.rebalancing()) {
             weights = Optional.of(currentWeights);
         }
         blockedReason = plan.blockedReason();
-        balanceStatus = plan.advised() ? "unbalanced: " + plan.moves().get(0).reason() : "balanced";
+        balanceStatus = plan.recommended() ? "unbalanced: " + plan.moves().get(0).reason() : "balanced";
     }
 
     /** Returns the next reassignments, most important first. There may be more than the concurrency limit allows. */
@@ -132,13 +132,13 @@ public final class ReplicaBalanceManager {
         if (!metadata.rebalancing()) {
             return rollbacks; // the rebalance was stopped
         }
-        advisedCycles = 0;
+        recommendedCycles = 0;
         if (weights.isEmpty()) {
             return List.of();
         }
         int limit =
                 settings.get().perBrokerMax() * Math.max(1, metadata.brokers().size());
-        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.full(), weights.get(), limit);
+        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), weights.get(), limit);
         isDone = rollbacks.isEmpty()
                 && plan.blockedReason().isEmpty()
                 && plan.moves().isEmpty();
@@ -150,7 +150,7 @@ public final class ReplicaBalanceManager {
      * to start.
      */
     boolean shouldToggleRebalancing(ClusterMetadata metadata) {
-        return metadata.rebalancing() ? isDone : settings.get().autoRebalance() && advisedCycles >= ADVISED_CYCLES;
+        return metadata.rebalancing() ? isDone : settings.get().autoRebalance() && recommendedCycles >= RECOMMENDED_CYCLES;
     }
 
     /** Returns the reassignments that revert the rebalancing ones in progress. */

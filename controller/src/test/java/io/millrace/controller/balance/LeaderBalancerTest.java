@@ -221,7 +221,7 @@ class LeaderBalancerTest {
         BalancerInput now = cluster.balancerInput(id -> 0);
         TreeMap<Integer, LoadReport> reports = new TreeMap<>();
         now.reports().forEach((broker, report) -> {
-            List<PartitionLoad> led = report.load().topics().get(0).led().stream()
+            List<PartitionLoad> led = report.load().topics().get(0).partitions().stream()
                     .map(load -> new PartitionLoad(load.partition(), 0, 1, 0, 0, 0))
                     .toList();
             reports.put(

@@ -315,7 +315,7 @@ class ClusterMetadataTest {
         assertThat(orders(applied.next()).target(0)).isEmpty();
     }
 
-    static Stream<MetadataCommand> senselessMoves() {
+    static Stream<MetadataCommand> invalidReassignments() {
         return Stream.of(
                 reassign(1, 2, 1),
                 reassign(1, -1, 1),
@@ -378,7 +378,7 @@ class ClusterMetadataTest {
         assertThat(metadata.brokerSettings()).isEqualTo(DynamicSettings.NONE);
     }
 
-    static Stream<MetadataCommand> senselessCommands() {
+    static Stream<MetadataCommand> invalidCommands() {
         BrokerRegistration good = broker(4);
         Endpoint nowhere = new Endpoint(" ", 9092);
         Endpoint noPort = new Endpoint("host", 0);

@@ -84,7 +84,7 @@ class ReplicaBalancerTest {
         assertThat(plan.after().values())
                 .extracting(ReplicaBalancer.Share::preferred)
                 .containsOnly(3);
-        assertThat(plan.advised()).isTrue();
+        assertThat(plan.recommended()).isTrue();
         assertThat(ReplicaBalancer.plan(metadata, Set.of(1, 2, 3, 4), Set.of(), ReplicaWeights.UNIFORM, 2)
                         .moves())
                 .isEqualTo(plan.moves().subList(0, 2));
@@ -123,7 +123,7 @@ class ReplicaBalancerTest {
         assertThat(plan.after().values())
                 .extracting(ReplicaBalancer.Share::preferred)
                 .containsOnly(2);
-        assertThat(plan.advised()).as("done only on request").isFalse();
+        assertThat(plan.recommended()).as("done only on request").isFalse();
     }
 
     @Example
@@ -177,7 +177,7 @@ class ReplicaBalancerTest {
 
         assertThat(plan.moves()).isEmpty();
         assertThat(plan.blockedReason()).isEmpty();
-        assertThat(plan.advised()).as("2 of 4 on one broker is unavoidable").isFalse();
+        assertThat(plan.recommended()).as("2 of 4 on one broker is unavoidable").isFalse();
     }
 
     @Example
@@ -257,7 +257,7 @@ class ReplicaBalancerTest {
         metadata =
                 apply(metadata, Samples.createTopic(1, "t", 2, List.of(List.of(1, 2), List.of(3, 1), List.of(4, 2))));
         ReplicaBalancer.Plan plan = plan(metadata);
-        assertThat(plan.advised()).isTrue();
+        assertThat(plan.recommended()).isTrue();
         assertThat(plan.moves())
                 .extracting(PlannedReassignment::toString)
                 .containsExactly("t-0 from 1,2 to 1,3: rack a has two of its replicas and rack b has none");
@@ -273,8 +273,8 @@ class ReplicaBalancerTest {
         }
         metadata = apply(metadata, Samples.createTopic(1, "t", 2, List.of(List.of(1, 2), List.of(3, 4))));
         ReplicaBalancer.Plan plan = plan(metadata);
-        assertThat(plan.before().values()).allMatch(share -> share.carried() == 1);
-        assertThat(plan.advised()).isTrue();
+        assertThat(plan.before().values()).allMatch(share -> share.relativeLoad() == 1);
+        assertThat(plan.recommended()).isTrue();
     }
 
     /** Otherwise it would receive a replica of every partition and could not give any of them away. */

@@ -310,7 +310,7 @@ class MetadataReplicaTest {
         becomeLeader(1);
         propose(1, register(1, 1));
         RaftCommand.Propose proposed = raft.expectMessageClass(RaftCommand.Propose.class);
-        owner.tell(new RaftEvent.ProposalRefused(proposed.proposalId(), proposed.term()));
+        owner.tell(new RaftEvent.ProposalRejected(proposed.proposalId(), proposed.term()));
 
         outcomes.expectMessage(new ProposalOutcome.NoLeader(1));
     }
@@ -463,7 +463,7 @@ class MetadataReplicaTest {
 
         Membership changed = new Membership(Map.of(
                 new NodeId(1), new Membership.Member(Membership.MemberType.VOTER, 0),
-                new NodeId(2), new Membership.Member(Membership.MemberType.RETURNING, 5),
+                new NodeId(2), new Membership.Member(Membership.MemberType.REJOINING, 5),
                 new NodeId(3), new Membership.Member(Membership.MemberType.LEARNER, 0),
                 new NodeId(7), new Membership.Member(Membership.MemberType.VOTER, 6)));
         long index = log.append(1, EntryType.CONFIGURATION, MembershipCodec.encode(changed));
@@ -660,7 +660,7 @@ class MetadataReplicaTest {
                 new RaftEvent.MembersInSync(2, 1),
                 new RaftEvent.ReadIndexResult(1, new ReadOutcome.Ready(1)),
                 new RaftEvent.CorruptionDetected("a sector"),
-                new RaftEvent.ProposalRefused(99, 1),
+                new RaftEvent.ProposalRejected(99, 1),
                 new RaftEvent.Quarantined(),
                 new RaftEvent.Failed("enough"));
         assertThat(events.stream().<Class<?>>map(Object::getClass))

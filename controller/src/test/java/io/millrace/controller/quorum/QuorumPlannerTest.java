@@ -48,7 +48,7 @@ class QuorumPlannerTest {
     }
 
     private static String rejectionOf(ControllerResult decision) {
-        return ((ControllerReply.VoterChangeRefused) ((Respond) decision).reply()).problem();
+        return ((ControllerReply.VoterChangeRejected) ((Respond) decision).reply()).problem();
     }
 
     @Test

@@ -32,7 +32,7 @@ class ReplicaBalanceManagerTest {
     }
 
     private void begin(ReplicaWeights weights) {
-        assertThat(balance.decide(Mode.BEGIN, idle, ALL, weights))
+        assertThat(balance.decide(Mode.START, idle, ALL, weights))
                 .isInstanceOfSatisfying(
                         ControllerResult.Submit.class,
                         submit -> assertThat(apply(idle, submit.command())).isEqualTo(rebalancing));
@@ -48,10 +48,10 @@ class ReplicaBalanceManagerTest {
     @Test
     void rebalanceIsRejectedAsNonRetriableWhileABrokerIsDown() {
         ControllerReply rejected =
-                new ControllerReply.Refused("replicas cannot be rebalanced while broker 4 cannot be reached");
+                new ControllerReply.Rejected("replicas cannot be rebalanced while broker 4 cannot be reached");
         LiveBrokers without4 = live(1, 2, 3);
         assertThat(balance.dryRun(idle, without4, withBusy(1))).isEqualTo(rejected);
-        assertThat(balance.decide(Mode.BEGIN, idle, without4, withBusy(1)))
+        assertThat(balance.decide(Mode.START, idle, without4, withBusy(1)))
                 .isEqualTo(new ControllerResult.Respond(rejected));
         assertThat(balance.decide(Mode.STOP, rebalancing, without4, withBusy(1)))
                 .isInstanceOf(ControllerResult.Submit.class);

@@ -138,13 +138,13 @@ public final class LeadershipTransfer {
     }
 
     private static TransferFailure failureOf(TransferOutcome outcome) {
-        if (outcome instanceof TransferOutcome.Refused refused) {
+        if (outcome instanceof TransferOutcome.Rejected refused) {
             return switch (refused.reason()) {
                 case NOT_LEADER -> TransferFailure.NO_ELIGIBLE_REPLICA;
                 case TRANSFERRING -> TransferFailure.BUSY;
                 case NOT_A_VOTER -> TransferFailure.NOT_A_VOTER;
-                case UNCHANGED -> TransferFailure.ALREADY_LEADER;
-                case SILENT -> TransferFailure.UNREACHABLE;
+                case ALREADY_LEADER -> TransferFailure.ALREADY_LEADER;
+                case TARGET_UNRESPONSIVE -> TransferFailure.UNREACHABLE;
             };
         }
         return TransferFailure.TRANSFER_TIMED_OUT;

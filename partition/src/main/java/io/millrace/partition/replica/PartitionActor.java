@@ -212,7 +212,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
                 .onMessage(ProducerStateManager.Event.class, handle(this::onProducerStateEvent))
                 .onMessageEquals(RetryOpen.INSTANCE, this::onRetryOpen)
                 .onMessage(WriteHandler.OutOfOrderTimeout.class, handle(timeout -> writes.onOutOfOrderTimeout()))
-                .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerOver)
+                .onMessageEquals(WriteHandler.LingerTimeout.INSTANCE, this::onLingerExpired)
                 .onMessage(PartitionControl.ApplyRetention.class, handle(retention::applyRetention))
                 .onMessageEquals(PartitionControl.Reconfigure.INSTANCE, this::onReconfigure)
                 .onMessage(PartitionControl.Reassign.class, handle(this::onReassign))
@@ -258,7 +258,7 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         leadershipTransfer.start(request, state.isLeader(), state.leader());
     }
 
-    private Behavior<ReplicaMessage> onLingerOver() {
+    private Behavior<ReplicaMessage> onLingerExpired() {
         writes.propose();
         writes.reportQueuedBytes();
         return this;
@@ -277,9 +277,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
 
     /** Handles an event about the health of the Raft member. These bypass the queue, which may be paused for good. */
     private void onMemberEvent(RaftEvent event) {
-        if (event instanceof RaftEvent.CorruptionDetected damaged) {
-            if (status.recordDamage(damaged.problem())) { // Every reader finds the same damage; log it once.
-                getContext().getLog().error("{} continues with a damaged log: {}", state.id(), damaged.problem());
+        if (event instanceof RaftEvent.CorruptionDetected detected) {
+            if (status.recordCorruption(detected.problem())) { // Every reader finds the same damage; log it once.
+                getContext().getLog().error("{} continues with a damaged log: {}", state.id(), detected.problem());
             }
         } else if (event instanceof RaftEvent.Quarantined) {
             restarting = true;
@@ -302,9 +302,9 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
             return;
         }
         Throwable failure = result.failure();
-        Optional<String> damage = LogCorruption.find(failure);
-        damage.ifPresent(state::onCorruption);
-        if (damage.isPresent() || LogClosedException.isCauseOf(failure)) {
+        Optional<String> corruption = LogCorruption.find(failure);
+        corruption.ifPresent(state::onCorruption);
+        if (corruption.isPresent() || LogClosedException.isCauseOf(failure)) {
             eventQueue.discardLogEvents();
         } else if (failure != null) {
             fail("cannot read the log: " + failure.getMessage());
@@ -335,8 +335,8 @@ public final class PartitionActor extends AbstractBehavior<ReplicaMessage> {
         }
 
         @Override
-        public void onCorruption(String damage) {
-            state.onCorruption(damage);
+        public void onCorruption(String corruption) {
+            state.onCorruption(corruption);
         }
 
         @Override

@@ -20,7 +20,7 @@ final class PendingPrefixTruncations {
     }
 
     void onAppended(Entry entry) {
-        if (entry.type() == EntryType.TRIM) {
+        if (entry.type() == EntryType.TRUNCATE_PREFIX) {
             uncommitted.put(entry.index(), PrefixTruncation.decode(entry.payload()));
         }
     }

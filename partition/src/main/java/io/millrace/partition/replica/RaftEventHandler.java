@@ -78,8 +78,8 @@ final class RaftEventHandler {
             onAppended(appended.entries());
         } else if (event instanceof RaftEvent.ProposalAppended accepted) {
             writes.onAppended(accepted);
-        } else if (event instanceof RaftEvent.ProposalRefused refused) {
-            onProposalRefused(refused);
+        } else if (event instanceof RaftEvent.ProposalRejected refused) {
+            onProposalRejected(refused);
         } else if (event instanceof RaftEvent.RoleChanged change) {
             onRoleChanged(change);
         } else if (event instanceof RaftEvent.Truncated truncated) {
@@ -96,7 +96,7 @@ final class RaftEventHandler {
             writes.propose();
         } else if (event instanceof RaftEvent.MembersInSync members) {
             writes.onMembersInSync(members.voters());
-            leadership.load().setLaggingMembers(members.behind());
+            leadership.load().setLaggingMembers(members.lagging());
         }
     }
 
@@ -194,7 +194,7 @@ final class RaftEventHandler {
         leadership.reportLeader();
     }
 
-    private void onProposalRefused(RaftEvent.ProposalRefused refused) {
+    private void onProposalRejected(RaftEvent.ProposalRejected refused) {
         if (refused.term() == state.term()) {
             // The member has lost its leadership, and the role change is about to arrive. Until then, a retry must not
             // be acknowledged as a duplicate of the refused records.

@@ -105,8 +105,8 @@ final class ReplicaState implements ReadHandler.Replica, WriteHandler.Replica {
     }
 
     @Override
-    public void onCorruption(String damage) {
-        raft.tell(new RaftCommand.ReportCorruption(damage));
+    public void onCorruption(String problem) {
+        raft.tell(new RaftCommand.ReportCorruption(problem));
     }
 
     @Override

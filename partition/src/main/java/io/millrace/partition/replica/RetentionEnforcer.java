@@ -105,7 +105,7 @@ final class RetentionEnforcer {
             raft.tell(new RaftCommand.Propose(
                     state.term(),
                     WriteHandler.NO_PROPOSAL,
-                    EntryType.TRIM,
+                    EntryType.TRUNCATE_PREFIX,
                     new PrefixTruncation(index, nowMillis).encode()));
         }
     }

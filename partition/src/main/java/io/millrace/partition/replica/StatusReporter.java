@@ -14,7 +14,7 @@ final class StatusReporter {
     private final PendingStatusRequests pending;
 
     /** The first damage that was found in the log, or null. */
-    private @Nullable String damage;
+    private @Nullable String corruption;
 
     StatusReporter(ReplicaState state, WriteHandler writes, PendingStatusRequests pending) {
         this.state = state;
@@ -23,11 +23,11 @@ final class StatusReporter {
     }
 
     /** Records damage in the log, and returns whether it is the first. */
-    boolean recordDamage(String found) {
-        if (damage != null) {
+    boolean recordCorruption(String found) {
+        if (corruption != null) {
             return false;
         }
-        damage = found;
+        corruption = found;
         return true;
     }
 
@@ -39,7 +39,7 @@ final class StatusReporter {
     void onRaftStatus(RaftStatus raft) {
         pending.respond(inactiveStatus()
                 .orElseGet(() -> PartitionStatus.running(
-                        state.id(), raft, state.offsets(), state.log(), damage, writes.counters())));
+                        state.id(), raft, state.offsets(), state.log(), corruption, writes.counters())));
     }
 
     /** Completes the requests that wait for the Raft member, which may never respond now. */
@@ -54,6 +54,6 @@ final class StatusReporter {
         }
         return state.isOpen()
                 ? Optional.empty()
-                : Optional.of(PartitionStatus.notRunning(state.id(), "RECOVERING", damage, state.term()));
+                : Optional.of(PartitionStatus.notRunning(state.id(), "RECOVERING", corruption, state.term()));
     }
 }

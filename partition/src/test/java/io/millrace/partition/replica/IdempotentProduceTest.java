@@ -248,7 +248,7 @@ class IdempotentProduceTest {
                     defaults.queueBytesMax(),
                     defaults.proposalBytesMax(),
                     defaults.proposalsInflightMax(),
-                    defaults.waitingFetchesMax(),
+                    defaults.delayedFetchesMax(),
                     defaults.fetchBytesMax(),
                     shorter,
                     defaults.proposalRequestsMax(),

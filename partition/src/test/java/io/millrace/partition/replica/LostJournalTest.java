@@ -6,7 +6,7 @@ import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.persistence.testkit.javadsl.PersistenceTestKit;
 import io.millrace.partition.raft.routing.ReplicaMessage;
-import io.millrace.partition.raft.runtime.TermAndVote;
+import io.millrace.partition.raft.runtime.PersistedHardState;
 import io.millrace.partition.replica.api.LeaderObserved;
 import io.millrace.partition.replica.api.PartitionControl;
 import io.millrace.partition.replica.api.PartitionSettings;
@@ -122,7 +122,7 @@ class LostJournalTest {
                             journal.persistedInStorage("raft|" + group.id(1).entityId()))
                     .isNotEmpty()
                     .allSatisfy(state ->
-                            assertThat(((TermAndVote) state).recovering()).isTrue()));
+                            assertThat(((PersistedHardState) state).recovering()).isTrue()));
         });
     }
 }

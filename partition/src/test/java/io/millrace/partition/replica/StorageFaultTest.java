@@ -253,7 +253,7 @@ class StorageFaultTest {
             assertThat(disk(broker).quarantineCount()).isEqualTo(1);
             PartitionStatus status = group.status(broker);
             assertThat(status.state()).isEqualTo("RUNNING");
-            assertThat(status.damage()).isNull();
+            assertThat(status.corruption()).isNull();
             assertThat(status.durableIndex()).isEqualTo(group.status(leaderId).lastIndex());
             assertThat(group.status(leaderId).peers()).anyMatch(peer -> peer.brokerId() == broker && peer.voter());
         });
@@ -313,7 +313,7 @@ class StorageFaultTest {
                 .anyMatch(peer -> peer.brokerId() == other
                         && peer.responseWaitMillis() > ReplicaGroup.STABLE_RAFT.electionTimeoutMillisMin()));
         corruptFirstRecord(follower);
-        scrubWhile(() -> await(() -> assertThat(group.status(follower).damage()).contains("entry 2")));
+        scrubWhile(() -> await(() -> assertThat(group.status(follower).corruption()).contains("entry 2")));
         for (int i = 0; i < 20; i++) {
             produceSome();
         }
@@ -381,7 +381,7 @@ class StorageFaultTest {
     }
 
     @Test
-    void aFollowerWhoseDiskHangsDelaysNobody() {
+    void hangingFollowerDiskDoesNotDelayWrites() {
         produceSome();
         awaitCaughtUp(follower);
         TestDisk slow = disk(follower);

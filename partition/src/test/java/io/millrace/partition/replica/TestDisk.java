@@ -17,7 +17,7 @@ public final class TestDisk implements Disk {
     public final SimulatedStorage storage = new SimulatedStorage();
     private final ReentrantReadWriteLock hanging = new ReentrantReadWriteLock();
     private volatile boolean onlyFsyncs;
-    private volatile boolean readsToo;
+    private volatile boolean hangsReads;
     private final AtomicInteger quarantineCount = new AtomicInteger();
     private volatile DiskSpace space = DiskSpace.NORMAL;
 
@@ -39,13 +39,13 @@ public final class TestDisk implements Disk {
 
     /** Blocks reads and fsyncs. */
     void hangReads() {
-        readsToo = true;
+        hangsReads = true;
         onlyFsyncs = true;
         hanging.writeLock().lock();
     }
 
     public void resume() {
-        readsToo = false;
+        hangsReads = false;
         hanging.writeLock().unlock();
     }
 
@@ -152,7 +152,7 @@ public final class TestDisk implements Disk {
 
         @Override
         public int read(ByteBuffer target, long position) throws IOException {
-            if (!readsToo) {
+            if (!hangsReads) {
                 return file.read(target, position);
             }
             int[] count = new int[1];

@@ -79,7 +79,7 @@ final class MembershipChanges {
                         && member != victim
                         && member.isHealthy()
                         && configuration.incarnationOf(node) == member.incarnation();
-                if (configuration.isVoter(node) || isReturning(configuration, node) || !isHealthy) {
+                if (configuration.isVoter(node) || isRejoining(configuration, node) || !isHealthy) {
                     voters++;
                     healthy += isHealthy && configuration.isVoter(node) ? 1 : 0;
                 }
@@ -88,8 +88,8 @@ final class MembershipChanges {
         });
     }
 
-    private static boolean isReturning(Membership configuration, NodeId node) {
+    private static boolean isRejoining(Membership configuration, NodeId node) {
         Membership.Member member = configuration.members().get(node);
-        return member != null && member.type() == Membership.MemberType.RETURNING;
+        return member != null && member.type() == Membership.MemberType.REJOINING;
     }
 }

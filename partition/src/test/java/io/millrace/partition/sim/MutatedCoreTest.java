@@ -43,7 +43,7 @@ class MutatedCoreTest {
     /**
      * A named set of source patches.
      *
-     * @param likelySeed see {@link BugHunt#seeds}
+     * @param likelySeed see {@link ViolationSearch#seeds}
      */
     record Mutant(String name, List<Patch> patches, long likelySeed) {
         Mutant(String name, List<Patch> patches) {
@@ -283,8 +283,8 @@ class MutatedCoreTest {
     @FieldSource("MUTANTS")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         ClassLoader mutated = MutatedSources.with(mutant.patches());
-        Method hunt = mutated.loadClass(BugHunt.class.getName()).getMethod("findViolation", long.class, long.class, long.class);
-        Object found = hunt.invoke(null, mutant.likelySeed(), SEEDS, STEPS);
+        Method findViolation = mutated.loadClass(ViolationSearch.class.getName()).getMethod("findViolation", long.class, long.class, long.class);
+        Object found = findViolation.invoke(null, mutant.likelySeed(), SEEDS, STEPS);
         System.out.printf("%s: %s%n", mutant, found);
         assertThat(found).as("the violation found within %s seeds", SEEDS).isNotNull();
     }

@@ -71,7 +71,7 @@ class PlantedBugsTest {
     private static final String EARLY_MEMBERSHIP_CHANGE =
             "a leader changes the membership before an entry of its term is committed";
 
-    /** The seeds that last exposed the rarest bugs; see {@link BugHunt#seeds}. */
+    /** The seeds that last exposed the rarest bugs; see {@link ViolationSearch#seeds}. */
     private static final Map<String, Integer> LIKELY_SEEDS =
             Map.of(LOST_VOTE, 102, "a lease is measured with a clock that stops during a pause", 241);
 
@@ -316,7 +316,7 @@ class PlantedBugsTest {
     @ParameterizedTest(name = "{0}")
     @FieldSource("BUGS")
     void bugIsDetectedWithAllChecks(PlantedBug bug) {
-        assertThat(hunt(bug, Set.of()))
+        assertThat(findViolations(bug, Set.of()))
                 .as("the violations found within %s seeds", SEEDS)
                 .isNotEmpty();
     }
@@ -324,17 +324,17 @@ class PlantedBugsTest {
     @ParameterizedTest(name = "{0}")
     @FieldSource("NOTICEABLE_BUGS")
     void bugIsDetectedWithUserVisibleChecksOnly(PlantedBug bug) {
-        assertThat(hunt(bug, INTERNAL_PROPERTIES))
+        assertThat(findViolations(bug, INTERNAL_PROPERTIES))
                 .as("the violations found within %s seeds", SEEDS)
                 .isNotEmpty();
     }
 
-    private static Map<Property, Integer> hunt(PlantedBug bug, Set<Property> unchecked) {
+    private static Map<Property, Integer> findViolations(PlantedBug bug, Set<Property> unchecked) {
         Map<Property, Integer> found = new EnumMap<>(Property.class);
         long last = 0;
-        for (long seed : BugHunt.seeds(LIKELY_SEEDS.getOrDefault(bug.name(), 1), SEEDS)) {
+        for (long seed : ViolationSearch.seeds(LIKELY_SEEDS.getOrDefault(bug.name(), 1), SEEDS)) {
             last = seed;
-            Property violated = BugHunt.violatedProperty(bug.behavior(), unchecked, seed, EVENTS);
+            Property violated = ViolationSearch.violatedProperty(bug.behavior(), unchecked, seed, EVENTS);
             if (violated != null) {
                 found.merge(violated, 1, Integer::sum);
                 if (!ALL_SEEDS) {

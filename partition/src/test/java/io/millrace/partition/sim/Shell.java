@@ -302,7 +302,7 @@ final class Shell implements SimulatedLogWriter.Listener {
             return;
         }
         if (!core.mayPropose(propose.term())) {
-            partition.enqueue(new RaftEvent.ProposalRefused(propose.id(), propose.term()));
+            partition.enqueue(new RaftEvent.ProposalRejected(propose.id(), propose.term()));
             return;
         }
         Input.Propose input = new Input.Propose(propose.term(), List.of(propose.payload()));

@@ -200,7 +200,7 @@ final class SimulatedPartition {
             onAppended(appended.entries());
         } else if (event instanceof RaftEvent.ProposalAppended accepted) {
             onProposalAppended(accepted);
-        } else if (event instanceof RaftEvent.ProposalRefused rejected) {
+        } else if (event instanceof RaftEvent.ProposalRejected rejected) {
             inflight.removeIf(proposal -> proposal.id == rejected.proposalId());
         } else if (event instanceof RaftEvent.RoleChanged change) {
             onRoleChanged(change);

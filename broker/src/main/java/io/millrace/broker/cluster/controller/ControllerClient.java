@@ -121,7 +121,7 @@ public final class ControllerClient {
      * Reassigns partitions. Returns the plan once it is committed (at once in a dry run), or fails with an
      * {@link ApiException}.
      */
-    public CompletionStage<ControllerReply.MovePlan> reassign(
+    public CompletionStage<ControllerReply.ReassignmentsPlanned> reassign(
             List<ControllerCommand.Destination> destinations, boolean replace, boolean dryRun, Duration timeout) {
         return plan(
                 timeout,
@@ -130,7 +130,7 @@ public final class ControllerClient {
     }
 
     /** Changes a topic's replication factor. Completes like {@link #reassign}. */
-    public CompletionStage<ControllerReply.MovePlan> setReplicationFactor(
+    public CompletionStage<ControllerReply.ReassignmentsPlanned> setReplicationFactor(
             String topic, int replicationFactor, boolean replace, boolean dryRun, Duration timeout) {
         return plan(
                 timeout,
@@ -139,7 +139,7 @@ public final class ControllerClient {
     }
 
     /** Starts or stops draining a broker. Completes like {@link #reassign}. */
-    public CompletionStage<ControllerReply.MovePlan> setState(
+    public CompletionStage<ControllerReply.ReassignmentsPlanned> setState(
             int brokerId, BrokerState state, boolean dryRun, Duration timeout) {
         return plan(
                 timeout,
@@ -159,9 +159,9 @@ public final class ControllerClient {
                 .thenApply(reply -> expect(ControllerReply.ReplicasPlanned.class, NO_TOPIC, reply));
     }
 
-    private CompletionStage<ControllerReply.MovePlan> plan(Duration timeout, Request request) {
+    private CompletionStage<ControllerReply.ReassignmentsPlanned> plan(Duration timeout, Request request) {
         return ask(NO_TOPIC, timeout, request)
-                .thenApply(reply -> expect(ControllerReply.MovePlan.class, NO_TOPIC, reply));
+                .thenApply(reply -> expect(ControllerReply.ReassignmentsPlanned.class, NO_TOPIC, reply));
     }
 
     /** Unregisters a broker. Completes once the change is committed, or fails with an {@link ApiException}. */
@@ -337,8 +337,8 @@ public final class ControllerClient {
             }
             // Check twice, because a response sent just before the first check may still be in flight.
             var unused = hasNoSuchRequest(attempt)
-                    .thenCompose(gone -> hasNoSuchRequest(attempt))
-                    .thenAccept(gone -> {
+                    .thenCompose(ignored -> hasNoSuchRequest(attempt))
+                    .thenAccept(ignored -> {
                         if (latest.compareAndSet(attempt, null)) {
                             ask(retryRequest, false);
                         }
@@ -378,7 +378,7 @@ public final class ControllerClient {
     /** Returns whether this response to a retry could be caused by the success of an earlier attempt. */
     private static boolean mayResultFromEarlierAttempt(ControllerReply reply) {
         return reply instanceof ControllerReply.TopicExists
-                || reply instanceof ControllerReply.Refused
+                || reply instanceof ControllerReply.Rejected
                 || reply instanceof ControllerReply.UnknownTopic
                 || reply instanceof ControllerReply.UnknownBroker;
     }
@@ -425,9 +425,9 @@ public final class ControllerClient {
             return new ApiError.UnknownPartition(r.topic(), r.partition(), r.partitions());
         } else if (reply instanceof ControllerReply.UnknownBroker r) {
             return new ApiError.UnknownBroker(r.brokerId());
-        } else if (reply instanceof ControllerReply.Refused r) {
+        } else if (reply instanceof ControllerReply.Rejected r) {
             return new ApiError.ReassignmentRefused(r.problem());
-        } else if (reply instanceof ControllerReply.VoterChangeRefused r) {
+        } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
             return new ApiError.VoterChangeRefused(r.problem());
         } else if (reply instanceof ControllerReply.Unavailable r) {
             return new ApiError.ControllerUnavailable(r.problem());

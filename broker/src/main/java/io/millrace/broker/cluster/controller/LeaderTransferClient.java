@@ -71,13 +71,13 @@ public final class LeaderTransferClient {
     }
 
     private static ApiError toApiError(ControllerReply reply) {
-        if (reply instanceof ControllerReply.LeaderNotTransferred r && r.why() == TransferFailure.NO_LEADER) {
+        if (reply instanceof ControllerReply.LeaderNotTransferred r && r.reason() == TransferFailure.NO_LEADER) {
             return new ApiError.NoLeader(r.topic(), r.partition(), OptionalInt.empty(), Optional.empty());
-        } else if (reply instanceof ControllerReply.LeaderNotTransferred r && r.why() == TransferFailure.NO_RESPONSE) {
+        } else if (reply instanceof ControllerReply.LeaderNotTransferred r && r.reason() == TransferFailure.NO_RESPONSE) {
             return new ApiError.OutcomeUnknown(
-                    r.topic(), OptionalInt.of(r.partition()), r.why().text());
+                    r.topic(), OptionalInt.of(r.partition()), r.reason().text());
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
-            return new ApiError.LeaderNotTransferred(r.topic(), r.partition(), r.brokerId(), r.why());
+            return new ApiError.LeaderNotTransferred(r.topic(), r.partition(), r.brokerId(), r.reason());
         }
         return ControllerClient.toApiError(ControllerClient.NO_TOPIC, reply);
     }

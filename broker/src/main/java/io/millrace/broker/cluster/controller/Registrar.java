@@ -129,7 +129,7 @@ public final class Registrar extends AbstractBehavior<Registrar.Command> {
     }
 
     private Behavior<Command> onIdTaken(ControllerReply.BrokerIdTaken taken) {
-        String problem = "broker id " + taken.brokerId() + " is used by another broker, at " + taken.by();
+        String problem = "broker id " + taken.brokerId() + " is used by another broker, at " + taken.address();
         if (waitedForId.compareTo(DUPLICATE_ID_TIMEOUT) >= 0) {
             listener.tell(new Refused(problem + ": set millrace.broker-id to a unique number", false));
             return Behaviors.stopped();

@@ -140,7 +140,7 @@ public final class GroupCoordinatorClient {
 
     private static <T extends GroupReply> T unwrapReply(GroupReply reply, Class<T> responseType) {
         if (reply instanceof GroupReply.Rejected refused) {
-            throw refused.failure().asException();
+            throw refused.error().asException();
         }
         return responseType.cast(reply);
     }
@@ -164,7 +164,7 @@ public final class GroupCoordinatorClient {
 
     private static boolean isRepeatable(GroupCommand command) {
         return !(command instanceof GroupCommand.Delete)
-                && !(command instanceof GroupCommand.Commit commit && commit.allowBack());
+                && !(command instanceof GroupCommand.Commit commit && commit.allowRewind());
     }
 
     private static boolean isChange(GroupCommand command) {
@@ -301,7 +301,7 @@ public final class GroupCoordinatorClient {
         all.addAll(owners.keySet());
         CompletionStage<List<ConsumedPartition>> partitions = CompletableFuture.completedFuture(new ArrayList<>());
         for (PartitionKey key : all) {
-            String topic = group.names().getOrDefault(key.topicId(), "");
+            String topic = group.topicNames().getOrDefault(key.topicId(), "");
             PartitionTarget target = new PartitionTarget(topic, key.topicId(), key.partition());
             partitions = partitions.thenCombine(ranges.apply(target), (list, known) -> {
                 list.add(new ConsumedPartition(
@@ -395,7 +395,7 @@ public final class GroupCoordinatorClient {
             PartitionKey key = offset.partition();
             before.put(key, offset.committed().offset());
             committedPartitions.add(
-                    new PartitionTarget(known.names().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
+                    new PartitionTarget(known.topicNames().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
         }));
         CompletionStage<List<Reset>> plan = CompletableFuture.completedFuture(new ArrayList<>());
         for (PartitionTarget target : chosen.apply(committedPartitions)) {
@@ -426,7 +426,7 @@ public final class GroupCoordinatorClient {
 
     private static List<Reset> requireAllCommitted(GroupReply.OffsetsCommitted done, List<Reset> plan) {
         done.outcomes().stream()
-                .flatMap(outcome -> outcome.refusal().stream())
+                .flatMap(outcome -> outcome.error().stream())
                 .findFirst()
                 .ifPresent(refusal -> {
                     throw refusal.asException();

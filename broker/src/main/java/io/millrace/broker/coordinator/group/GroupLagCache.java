@@ -117,7 +117,7 @@ public final class GroupLagCache {
         TreeMap<GroupTopic, Long> found = new TreeMap<>();
         Source source = sources.get();
         var unused = CompletableFuture.completedStage(found)
-                .thenCompose(begun -> source.groups())
+                .thenCompose(ignored -> source.groups())
                 .thenCompose(groups -> addAll(source, groups, found))
                 .whenComplete((done, thrown) -> {
                     if (thrown == null) {

@@ -248,7 +248,7 @@ final class AdminGrpcService implements AdminServicePowerApi {
                 ? ControllerCommand.RebalanceReplicas.Mode.STOP
                 : request.getDryRun()
                         ? ControllerCommand.RebalanceReplicas.Mode.DRY_RUN
-                        : ControllerCommand.RebalanceReplicas.Mode.BEGIN;
+                        : ControllerCommand.RebalanceReplicas.Mode.START;
         return controllerClient.rebalanceReplicas(mode, timeout(metadata)).thenApply(ReassignmentConversions::balance);
     }
 
@@ -374,11 +374,11 @@ final class AdminGrpcService implements AdminServicePowerApi {
                             .setFrom(move.from())
                             .setTo(move.to())
                             .setReason(move.reason())));
-            plan.carried()
+            plan.loadBefore()
                     .forEach((broker, carried) -> response.addBrokers(LeaderLoad.newBuilder()
                             .setBrokerId(broker)
                             .setBefore(carried)
-                            .setAfter(plan.carriedAfter().getOrDefault(broker, carried))));
+                            .setAfter(plan.loadAfter().getOrDefault(broker, carried))));
             return response.build();
         });
     }

@@ -71,13 +71,13 @@ final class GroupConversions {
                 .setEpoch(group.epoch())
                 .setAssignor(group.assignor())
                 .setCoordinatorPartition(coordinatorPartition);
-        group.members().forEach((id, member) -> builder.addMembers(member(id, member, group.names())));
+        group.members().forEach((id, member) -> builder.addMembers(member(id, member, group.topicNames())));
         description.partitions().forEach(partition -> builder.addPartitions(partition(partition)));
         return builder.build();
     }
 
     private static GroupMember member(String id, Member member, SortedMap<Long, String> names) {
-        MemberSettings membership = member.membership();
+        MemberSettings membership = member.settings();
         return GroupMember.newBuilder()
                 .setMemberId(id)
                 .setMemberEpoch(member.epoch())
@@ -91,7 +91,7 @@ final class GroupConversions {
                         .setRebalanceTimeoutMillis((int) membership.rebalanceTimeoutMillis()))
                 .addAllAssignment(partitions(member.ownedSince().keySet(), names))
                 .addAllRevoking(partitions(member.revokingSince().keySet(), names))
-                .setTemporarilyLeft(member.away())
+                .setTemporarilyLeft(member.temporarilyLeft())
                 .build();
     }
 

@@ -110,7 +110,7 @@ final class GroupGrpcService implements GroupServicePowerApi {
                         timeouts.timeoutMillis(metadata, TIMEOUT.plusMillis(wait)))
                 .thenApply(assigned -> HeartbeatResponse.newBuilder()
                         .setMemberEpoch(assigned.memberEpoch())
-                        .addAllAssignment(GroupConversions.partitions(assigned.assignment(), assigned.names()))
+                        .addAllAssignment(GroupConversions.partitions(assigned.assignment(), assigned.topicNames()))
                         .setHeartbeatIntervalMillis((int) assigned.heartbeatIntervalMillis())
                         .setSessionTimeoutMillis((int) assigned.sessionTimeoutMillis())
                         .setRebalanceTimeoutMillis((int) assigned.rebalanceTimeoutMillis())
@@ -256,7 +256,7 @@ final class GroupGrpcService implements GroupServicePowerApi {
         CommitResult.Builder result =
                 CommitResult.newBuilder().setTopic(commit.getTopic()).setPartition(commit.getPartition());
         outcome.offset().ifPresent(result::setCommittedOffset);
-        outcome.refusal().ifPresent(failure -> result.setError(GrpcErrors.toErrorMessage(failure)));
+        outcome.error().ifPresent(failure -> result.setError(GrpcErrors.toErrorMessage(failure)));
         return result.build();
     }
 
@@ -276,7 +276,7 @@ final class GroupGrpcService implements GroupServicePowerApi {
                     FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
                     for (GroupReply.OffsetEntry offset : offsets.offsets()) {
                         if (request.getPartitionsCount() == 0 || requested.contains(offset.partition())) {
-                            response.addOffsets(GroupConversions.offset(offset, offsets.names()));
+                            response.addOffsets(GroupConversions.offset(offset, offsets.topicNames()));
                         }
                     }
                     return response.build();

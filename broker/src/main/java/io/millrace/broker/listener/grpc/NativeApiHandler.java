@@ -137,8 +137,8 @@ final class NativeApiHandler implements NativeService {
             }
         }
 
-        Reply reply(OutboundResponse<? extends MessageLite> answer) {
-            return new Reply(ByteStrings.encode(answer.message()), null, answer.onSent());
+        Reply reply(OutboundResponse<? extends MessageLite> outbound) {
+            return new Reply(ByteStrings.encode(outbound.message()), null, outbound.onSent());
         }
     }
 
@@ -229,35 +229,35 @@ final class NativeApiHandler implements NativeService {
 
         @Override
         public CompletionStage<Reply> handle(ByteBuffer request) {
-            return fetchApi.fetchOne(parse(request), client).thenApply(answer -> {
-                FileSlice files = answer.files();
+            return fetchApi.fetchOne(parse(request), client).thenApply(outbound -> {
+                FileSlice files = outbound.files();
                 // If the files were deleted since the read, the response is empty, and the client's next fetch gets the
                 // error.
-                return files != null && files.open() ? reply(answer, files) : reply(answer);
+                return files != null && files.open() ? reply(outbound, files) : reply(outbound);
             });
         }
 
-        private Reply reply(OutboundResponse<FetchStreamResponse> answer, FileSlice files) {
+        private Reply reply(OutboundResponse<FetchStreamResponse> outbound, FileSlice files) {
             sending.add(files);
             if (closed) {
                 files.close(); // another thread closed the session meanwhile
             }
-            return new Reply(List.of(encodeHead(answer.message(), files.sizeBytes())), files, () -> {
+            return new Reply(List.of(encodeHead(outbound.message(), files.sizeBytes())), files, () -> {
                 sending.remove(files);
                 files.close();
-                answer.onSent().run();
+                outbound.onSent().run();
             });
         }
 
         /** Encodes the response without its batches, which follow as the last field. */
-        private static ByteBuffer encodeHead(FetchStreamResponse answer, int batchesBytes) {
-            FetchResponse response = answer.getResponse();
+        private static ByteBuffer encodeHead(FetchStreamResponse outbound, int batchesBytes) {
+            FetchResponse response = outbound.getResponse();
             int field = CodedOutputStream.computeTagSize(FetchResponse.RECORD_BATCHES_FIELD_NUMBER)
                     + CodedOutputStream.computeUInt32SizeNoTag(batchesBytes);
             ByteArrayOutputStream head = new ByteArrayOutputStream();
             CodedOutputStream out = CodedOutputStream.newInstance(head);
             try {
-                out.writeUInt64(FetchStreamResponse.CORRELATION_ID_FIELD_NUMBER, answer.getCorrelationId());
+                out.writeUInt64(FetchStreamResponse.CORRELATION_ID_FIELD_NUMBER, outbound.getCorrelationId());
                 out.writeTag(FetchStreamResponse.RESPONSE_FIELD_NUMBER, WireFormat.WIRETYPE_LENGTH_DELIMITED);
                 out.writeUInt32NoTag(response.getSerializedSize() + field + batchesBytes);
                 response.writeTo(out);

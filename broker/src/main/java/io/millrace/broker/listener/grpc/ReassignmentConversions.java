@@ -30,7 +30,7 @@ import java.util.stream.Collectors;
 final class ReassignmentConversions {
     private ReassignmentConversions() {}
 
-    static ReassignmentPlan plan(ControllerReply.MovePlan plan) {
+    static ReassignmentPlan plan(ControllerReply.ReassignmentsPlanned plan) {
         ReassignmentPlan.Builder builder =
                 ReassignmentPlan.newBuilder().addAllBrokers(shares(plan.before(), plan.after()));
         plan.moves().forEach(move -> builder.addMoves(move(move)));
@@ -42,8 +42,8 @@ final class ReassignmentConversions {
 
     static RebalanceReplicasResponse balance(ControllerReply.ReplicasPlanned plan) {
         RebalanceReplicasResponse.Builder builder = RebalanceReplicasResponse.newBuilder()
-                .setRecommended(plan.advised())
-                .setInProgress(plan.underWay())
+                .setRecommended(plan.recommended())
+                .setInProgress(plan.inProgress())
                 .addAllBrokers(shares(plan.before(), plan.after()));
         plan.moves().forEach(move -> builder.addMoves(move(move)));
         return builder.build();
@@ -54,19 +54,19 @@ final class ReassignmentConversions {
         return before.entrySet().stream()
                 .map(share -> ReplicaLoad.newBuilder()
                         .setBrokerId(share.getKey())
-                        .setBefore(held(share.getValue()))
-                        .setAfter(held(after.getOrDefault(share.getKey(), share.getValue())))
+                        .setBefore(toTotals(share.getValue()))
+                        .setAfter(toTotals(after.getOrDefault(share.getKey(), share.getValue())))
                         .build())
                 .toList();
     }
 
-    private static ReplicaLoad.Totals held(ReplicaBalancer.Share share) {
+    private static ReplicaLoad.Totals toTotals(ReplicaBalancer.Share share) {
         return ReplicaLoad.Totals.newBuilder()
                 .setReplicas(share.replicas())
                 .setPreferredLeaders(share.preferred())
                 .setBytesInPerSecond(share.bytesInPerSecond())
                 .setSizeBytes(share.sizeBytes())
-                .setRelativeLoad(share.carried())
+                .setRelativeLoad(share.relativeLoad())
                 .build();
     }
 
@@ -106,7 +106,7 @@ final class ReassignmentConversions {
     static ListBrokersResponse brokers(ClusterMetadata metadata, LeaderView leaders, IntPredicate alive) {
         Map<Integer, Integer> replicas = new HashMap<>();
         Map<Integer, Integer> led = new HashMap<>();
-        Map<Integer, Integer> moving = new HashMap<>();
+        Map<Integer, Integer> reassigning = new HashMap<>();
         for (TopicMetadata topic : metadata.topics().values()) {
             for (int partition = 0; partition < topic.partitionCount(); partition++) {
                 List<Integer> now = topic.replicas(partition);
@@ -115,12 +115,12 @@ final class ReassignmentConversions {
                 for (int broker : target) {
                     if (!now.contains(broker)) {
                         replicas.merge(broker, 1, Integer::sum);
-                        moving.merge(broker, 1, Integer::sum);
+                        reassigning.merge(broker, 1, Integer::sum);
                     }
                 }
                 now.stream()
                         .filter(broker -> !target.contains(broker))
-                        .forEach(broker -> moving.merge(broker, 1, Integer::sum));
+                        .forEach(broker -> reassigning.merge(broker, 1, Integer::sum));
                 leaders.leaderOf(new PartitionKey(topic.id(), partition))
                         .filter(Leader::reachable)
                         .ifPresent(leader -> leader.broker().ifPresent(broker -> led.merge(broker, 1, Integer::sum)));
@@ -139,7 +139,7 @@ final class ReassignmentConversions {
                     .setRack(broker.rack().orElse(""))
                     .setReplicas(replicas.getOrDefault(id, 0))
                     .setLeaders(led.getOrDefault(id, 0))
-                    .setReassigning(moving.getOrDefault(id, 0))
+                    .setReassigning(reassigning.getOrDefault(id, 0))
                     .setMetadataVoter(metadata.quorum().includes(id))
                     .setBlockedReason(blockers.of(id).orElse("")));
         }

@@ -308,10 +308,10 @@ final class ClusterEndpoints {
                 .forEach((id, member) -> members.add(new GroupMember(
                         id,
                         member.epoch(),
-                        member.membership(),
-                        toResponse(member.ownedSince().keySet(), group.names()),
-                        toResponse(member.revokingSince().keySet(), group.names()),
-                        member.away())));
+                        member.settings(),
+                        toResponse(member.ownedSince().keySet(), group.topicNames()),
+                        toResponse(member.revokingSince().keySet(), group.topicNames()),
+                        member.temporarilyLeft())));
         List<GroupPartition> partitions = description.partitions().stream()
                 .map(partition -> new GroupPartition(
                         partition.topic(),

@@ -30,10 +30,10 @@ public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
     /**
      * A request for the time.
      *
-     * @param askedNanos the sender's monotonic time, which the response echoes
+     * @param sentNanos the sender's monotonic time, which the response echoes
      */
     @SerialName("clock.request")
-    record WhatTime(long askedNanos, ActorRef<Command> replyTo) implements Command, JacksonSerializable {}
+    record TimeRequest(long sentNanos, ActorRef<Command> replyTo) implements Command, JacksonSerializable {}
 
     /**
      * The response to a time request.
@@ -41,7 +41,7 @@ public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
      * @param millis the wall clock time, in milliseconds since the epoch
      */
     @SerialName("clock.response")
-    record Time(int brokerId, long millis, long askedNanos) implements Command, JacksonSerializable {}
+    record TimeResponse(int brokerId, long millis, long sentNanos) implements Command, JacksonSerializable {}
 
     private enum Tick implements Command {
         INSTANCE
@@ -80,22 +80,22 @@ public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
     @Override
     public Receive<Command> createReceive() {
         return newReceiveBuilder()
-                .onMessage(WhatTime.class, this::onTimeRequest)
-                .onMessage(Time.class, this::onTime)
+                .onMessage(TimeRequest.class, this::onTimeRequest)
+                .onMessage(TimeResponse.class, this::onTimeResponse)
                 .onMessage(Listing.class, this::onListing)
                 .onMessageEquals(Tick.INSTANCE, this::onTick)
                 .build();
     }
 
-    private Behavior<Command> onTimeRequest(WhatTime message) {
-        message.replyTo().tell(new Time(brokerId, clocks.wallMillis(), message.askedNanos()));
+    private Behavior<Command> onTimeRequest(TimeRequest message) {
+        message.replyTo().tell(new TimeResponse(brokerId, clocks.wallMillis(), message.sentNanos()));
         return this;
     }
 
-    private Behavior<Command> onTime(Time message) {
-        long askedMillis = TimeUnit.NANOSECONDS.toMillis(message.askedNanos());
+    private Behavior<Command> onTimeResponse(TimeResponse message) {
+        long sentMillis = TimeUnit.NANOSECONDS.toMillis(message.sentNanos());
         readings.put(
-                message.brokerId(), ClusterClock.Reading.of(message.millis(), askedMillis, clocks.monotonicMillis()));
+                message.brokerId(), ClusterClock.Reading.of(message.millis(), sentMillis, clocks.monotonicMillis()));
         respondedInRound.add(message.brokerId());
         clocks.update(readings);
         return this;
@@ -117,7 +117,7 @@ public final class ClockMonitor extends AbstractBehavior<ClockMonitor.Command> {
 
     private void requestTime(ActorRef<Command> peer) {
         if (!peer.equals(getContext().getSelf())) {
-            peer.tell(new WhatTime(
+            peer.tell(new TimeRequest(
                     TimeUnit.MILLISECONDS.toNanos(clocks.monotonicMillis()),
                     getContext().getSelf()));
         }

@@ -20,11 +20,11 @@ public final class ClusterClock {
         /**
          * Returns the bounds for one round trip, whose two local times are on the monotonic clock.
          *
-         * @param theirMillis the time that the other broker reported
+         * @param remoteMillis the time that the other broker reported
          */
-        static Reading of(long theirMillis, long sentMillis, long receivedMillis) {
+        static Reading of(long remoteMillis, long sentMillis, long receivedMillis) {
             // Allow for both clocks being truncated to milliseconds.
-            return new Reading(theirMillis - receivedMillis - 1, theirMillis - sentMillis + 1);
+            return new Reading(remoteMillis - receivedMillis - 1, remoteMillis - sentMillis + 1);
         }
 
         /** Returns the offset within the bounds that is closest to the given one. */

@@ -233,8 +233,8 @@ final class HealthCheck {
                         "it cannot vote yet" + (status.leader() == null ? " and has no leader" : ""));
             default -> {}
         }
-        if (status.damage() != null) {
-            report(Problem.DAMAGED_REPLICA, subject, status.damage());
+        if (status.corruption() != null) {
+            report(Problem.DAMAGED_REPLICA, subject, status.corruption());
         }
         if (status.role().equals("LEADER")) {
             checkFollowers(id, status);

@@ -76,7 +76,7 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
      */
     private Map<PartitionKey, Long> committedBefore = Map.of();
 
-    private Map<PartitionKey, Long> committedLast = Map.of();
+    private Map<PartitionKey, Long> previousCommitted = Map.of();
     private boolean checking;
     private boolean byTimer;
     /** Problems are logged only after the broker was ready once. The startup logs its own progress. */
@@ -178,8 +178,8 @@ public final class HealthMonitor extends AbstractBehavior<HealthMonitor.Command>
         health.update(report);
         if (byTimer) {
             byTimer = false;
-            committedBefore = committedLast;
-            committedLast = result.committed();
+            committedBefore = previousCommitted;
+            previousCommitted = result.committed();
             wasReady |= sources.readiness().isReady();
             if (wasReady) {
                 logChanges(report);

@@ -23,7 +23,7 @@ public final class ReplicaMeters implements ReplicaMetrics {
     private final LongAdder throttledMillis = new LongAdder();
     private final LongAdder campaigns = new LongAdder();
     private final LongAdder elections = new LongAdder();
-    private final Set<ReplicaId> asleep = ConcurrentHashMap.newKeySet();
+    private final Set<ReplicaId> quiescedReplicas = ConcurrentHashMap.newKeySet();
     private final Timer commits;
     private final Timer logFsyncs;
 
@@ -68,7 +68,7 @@ public final class ReplicaMeters implements ReplicaMetrics {
         Gauge.builder("millrace.partition.queue.bytes", queuedBytes::sum)
                 .description("Bytes of records that leaders on this broker have accepted but not yet committed.")
                 .register(registry);
-        Gauge.builder("millrace.replicas.quiesced", asleep::size)
+        Gauge.builder("millrace.replicas.quiesced", quiescedReplicas::size)
                 .description("Replicas on this broker that are quiesced because their partitions are idle.")
                 .register(registry);
         this.commits = BrokerMetrics.timer(
@@ -98,7 +98,7 @@ public final class ReplicaMeters implements ReplicaMetrics {
     }
 
     public boolean isQuiesced(ReplicaId replica) {
-        return asleep.contains(replica);
+        return quiescedReplicas.contains(replica);
     }
 
     @Override
@@ -152,9 +152,9 @@ public final class ReplicaMeters implements ReplicaMetrics {
     @Override
     public void quiesced(ReplicaId replica, boolean isQuiesced) {
         if (isQuiesced) {
-            asleep.add(replica);
+            quiescedReplicas.add(replica);
         } else {
-            asleep.remove(replica);
+            quiescedReplicas.remove(replica);
         }
     }
 }

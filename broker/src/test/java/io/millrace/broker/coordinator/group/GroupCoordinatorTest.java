@@ -228,7 +228,7 @@ class GroupCoordinatorTest {
         for (int group = 0; group < 20; group++) {
             GroupCommand.Heartbeat joinRequest = (GroupCommand.Heartbeat) joining("a");
             long request = send(
-                    new GroupCommand.Heartbeat("group-" + group, "a", 0, joinRequest.membership(), joinRequest.owned()),
+                    new GroupCommand.Heartbeat("group-" + group, "a", 0, joinRequest.settings(), joinRequest.owned()),
                     0);
             commit(expectWrite(), group);
             expectResponse(request, GroupReply.Assigned.class);
@@ -334,7 +334,7 @@ class GroupCoordinatorTest {
         commit(expectWrite(), 3);
 
         long query = send(heartbeat("a", a), 0);
-        assertThat(expectResponse(query, GroupReply.Rejected.class).failure())
+        assertThat(expectResponse(query, GroupReply.Rejected.class).error())
                 .isEqualTo(new ApiError.UnknownMember(GROUP, "a"));
     }
 

@@ -48,7 +48,7 @@ class ReassignmentConversionsTest {
 
     @Test
     void planShowsEachBrokersLoadBeforeAndAfter() {
-        ReassignmentPlan plan = ReassignmentConversions.plan(new ControllerReply.MovePlan(
+        ReassignmentPlan plan = ReassignmentConversions.plan(new ControllerReply.ReassignmentsPlanned(
                 List.of(),
                 new TreeMap<>(Map.of(1, new Share(2, 1, 30, 400, 1.5), 2, new Share(0, 0, 0, 0, 0.5))),
                 new TreeMap<>(Map.of(1, new Share(1, 1, 20, 300, 1), 2, new Share(1, 0, 10, 100, 1))),
@@ -56,8 +56,8 @@ class ReassignmentConversionsTest {
 
         assertThat(plan.getBrokersList())
                 .containsExactly(
-                        share(1, held(2, 1, 30, 400, 1.5), held(1, 1, 20, 300, 1)),
-                        share(2, held(0, 0, 0, 0, 0.5), held(1, 0, 10, 100, 1)));
+                        share(1, totals(2, 1, 30, 400, 1.5), totals(1, 1, 20, 300, 1)),
+                        share(2, totals(0, 0, 0, 0, 0.5), totals(1, 0, 10, 100, 1)));
         assertThat(plan.getReplicasBeforeMap()).isEqualTo(Map.of(1, 2, 2, 0));
         assertThat(plan.getReplicasAfterMap()).isEqualTo(Map.of(1, 1, 2, 1));
     }
@@ -70,13 +70,13 @@ class ReassignmentConversionsTest {
                 .build();
     }
 
-    private static ReplicaLoad.Totals held(int replicas, int preferred, long in, long size, double carried) {
+    private static ReplicaLoad.Totals totals(int replicas, int preferred, long in, long size, double relativeLoad) {
         return ReplicaLoad.Totals.newBuilder()
                 .setReplicas(replicas)
                 .setPreferredLeaders(preferred)
                 .setBytesInPerSecond(in)
                 .setSizeBytes(size)
-                .setRelativeLoad(carried)
+                .setRelativeLoad(relativeLoad)
                 .build();
     }
 

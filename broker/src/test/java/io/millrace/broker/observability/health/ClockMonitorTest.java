@@ -60,7 +60,7 @@ class ClockMonitorTest {
     @Test
     void messagesAreSerializable() {
         TestProbe<ClockMonitor.Command> probe = kit.createTestProbe(ClockMonitor.Command.class);
-        kit.serializationTestKit().verifySerialization(new ClockMonitor.WhatTime(-5, probe.getRef()), true);
-        kit.serializationTestKit().verifySerialization(new ClockMonitor.Time(3, 1L << 41, -5), true);
+        kit.serializationTestKit().verifySerialization(new ClockMonitor.TimeRequest(-5, probe.getRef()), true);
+        kit.serializationTestKit().verifySerialization(new ClockMonitor.TimeResponse(3, 1L << 41, -5), true);
     }
 }

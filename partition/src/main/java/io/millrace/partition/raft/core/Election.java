@@ -80,9 +80,9 @@ final class Election {
     }
 
     /** Shortens the election timeout if the node that has resigned or become unreachable is the leader. */
-    void onPeerGone(NodeId node) {
+    void onPeerUnreachable(NodeId node) {
         if (state.leadership() == null && !state.quiescence().isQuiesced() && state.hasLeader(node)) {
-            timer.onLeaderGone(state.nowMillis());
+            timer.onLeaderUnreachable(state.nowMillis());
         }
     }
 
@@ -185,7 +185,7 @@ final class Election {
     private void startLeading() {
         LeaderState leadership = state.becomeLeader();
         leadership.planner().setTarget(reconfiguration.targetVoters());
-        if (rebuild.isLogDamaged()) {
+        if (rebuild.isLogCorrupt()) {
             leadership.markLogCorrupt();
         }
         // The leader learns the commit index by committing an entry of its own term (§6.4).

@@ -23,7 +23,7 @@ final class ElectionTimer {
     private final long startedMillis;
     private long leaderContactMillis = NEVER_MILLIS;
     /** Whether the leader's process is known to have ended since it was last heard. */
-    private boolean leaderGone;
+    private boolean leaderUnreachable;
 
     private long deadlineMillis;
     /** The number of campaigns since a leader was last heard. */
@@ -93,8 +93,8 @@ final class ElectionTimer {
      * Shortens the timeout because the shell reports that the leader is gone. A random delay remains, because many
      * groups get this report at once.
      */
-    void onLeaderGone(long nowMillis) {
-        leaderGone = true;
+    void onLeaderUnreachable(long nowMillis) {
+        leaderUnreachable = true;
         deadlineMillis = nowMillis + random.nextLong(settings.electionTimeoutMillisMin() + 1);
     }
 
@@ -123,14 +123,14 @@ final class ElectionTimer {
 
     void onLeaderContact(long nowMillis) {
         leaderContactMillis = nowMillis;
-        leaderGone = false;
+        leaderUnreachable = false;
         onLeaderElected();
         restart(nowMillis);
         deadlineMillis += settings.leaderSilenceTimeoutMillis();
     }
 
     boolean hasRecentLeaderContact(long nowMillis) {
-        return !leaderGone
+        return !leaderUnreachable
                 && nowMillis - leaderContactMillis
                         < settings.electionTimeoutMillisMin() + settings.leaderSilenceTimeoutMillis();
     }

@@ -168,11 +168,11 @@ public final class RaftCore {
         } else if (input instanceof Input.TransferLeadership request) {
             onTransferLeadership(request.target());
         } else if (input instanceof Input.YieldLeadership) {
-            onStepAside();
+            onYieldLeadership();
         } else if (input instanceof Input.LogCorrupted) {
-            rebuild.onLogDamaged();
+            rebuild.onLogCorrupted();
         } else if (input instanceof Input.PeerUnreachable lost) {
-            election.onPeerGone(lost.node());
+            election.onPeerUnreachable(lost.node());
         } else if (input instanceof Input.Resign) {
             onResign();
         }
@@ -214,7 +214,7 @@ public final class RaftCore {
         } else if (message instanceof TimeoutNow request) {
             election.onTimeoutNow(request);
         } else if (message instanceof Resigned resigned && resigned.term() == state.term()) {
-            election.onPeerGone(resigned.from());
+            election.onPeerUnreachable(resigned.from());
         } else if (message instanceof LeadershipProbe probe) {
             reads.onLeadershipProbe(probe);
         } else if (message instanceof LeadershipConfirmed response) {
@@ -291,7 +291,7 @@ public final class RaftCore {
         }
     }
 
-    private void onStepAside() {
+    private void onYieldLeadership() {
         LeaderState leadership = state.leadership();
         if (leadership != null) {
             leadership.yieldLeadership(state.nowMillis(), log.commitIndex(), state.out());

@@ -58,7 +58,7 @@ final class Reconfiguration {
     }
 
     void onChangeMembership(MembershipChange change) {
-        Optional<ChangeRejection> refusal = refusalOf(change);
+        Optional<ChangeRejection> refusal = rejectionOf(change);
         if (refusal.isPresent()) {
             state.out().result(new CommandResult.ChangeRejected(refusal.get()));
         } else {
@@ -77,7 +77,7 @@ final class Reconfiguration {
         }
         leadership
                 .nextChange(state.nowMillis())
-                .filter(change -> refusalOf(change).isEmpty())
+                .filter(change -> rejectionOf(change).isEmpty())
                 .ifPresent(this::beginChange);
         if (state.isMembershipCommitted()) {
             leadership.transferForReassignment(state.nowMillis(), log.commitIndex(), state.out());
@@ -93,7 +93,7 @@ final class Reconfiguration {
         }
     }
 
-    private Optional<ChangeRejection> refusalOf(MembershipChange change) {
+    private Optional<ChangeRejection> rejectionOf(MembershipChange change) {
         LeaderState leadership = state.leadership();
         if (leadership == null) {
             return Optional.of(ChangeRejection.NOT_LEADER);

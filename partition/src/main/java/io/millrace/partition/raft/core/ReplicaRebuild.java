@@ -30,7 +30,7 @@ final class ReplicaRebuild {
     private final RaftSettings settings;
     private final Reconfiguration reconfiguration;
 
-    private boolean logDamaged;
+    private boolean logCorrupt;
     private long lastRequestMillis = NEVER_MILLIS;
 
     ReplicaRebuild(RaftState state, RaftSettings settings, Reconfiguration reconfiguration) {
@@ -41,12 +41,12 @@ final class ReplicaRebuild {
     }
 
     /** Returns whether part of this member's log is unreadable. */
-    boolean isLogDamaged() {
-        return logDamaged;
+    boolean isLogCorrupt() {
+        return logCorrupt;
     }
 
-    void onLogDamaged() {
-        logDamaged = true;
+    void onLogCorrupted() {
+        logCorrupt = true;
         LeaderState leadership = state.leadership();
         if (leadership != null) {
             leadership.markLogCorrupt();
@@ -65,7 +65,7 @@ final class ReplicaRebuild {
 
     private void requestRebuild() {
         Optional<NodeId> leader = state.leader();
-        if (logDamaged && state.role() == Role.FOLLOWER && leader.isPresent()) {
+        if (logCorrupt && state.role() == Role.FOLLOWER && leader.isPresent()) {
             lastRequestMillis = state.nowMillis();
             state.send(new RebuildRequest(state.self(), leader.get(), state.term(), state.incarnation()));
         }

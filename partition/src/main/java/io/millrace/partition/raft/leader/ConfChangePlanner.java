@@ -84,7 +84,7 @@ public final class ConfChangePlanner {
             boolean isRebuildApproved = configured == HardState.nextIncarnation(incarnation);
             if (membership.contains(node) && incarnation != configured && !isRebuildApproved) {
                 return Optional.of(new MembershipChange.Readmit(node, incarnation));
-            } else if (membership.has(node, Membership.MemberType.RETURNING)
+            } else if (membership.has(node, Membership.MemberType.REJOINING)
                     && hasCaughtUp(membership, node, nowMillis)
                     && (target.isEmpty() || target.contains(node))) {
                 return Optional.of(new MembershipChange.Promote(node));
@@ -112,7 +112,7 @@ public final class ConfChangePlanner {
                             }
 
                             @Override
-                            public boolean isSilent(NodeId node) {
+                            public boolean isUnresponsive(NodeId node) {
                                 Progress progress = peers.get(node);
                                 return progress == null
                                         || !progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMax());
@@ -136,7 +136,7 @@ public final class ConfChangePlanner {
         }
         return membership.voters().size() >= REBUILD_VOTERS_MIN
                 && membership.learners().stream()
-                        .noneMatch(other -> membership.has(other, Membership.MemberType.RETURNING))
+                        .noneMatch(other -> membership.has(other, Membership.MemberType.REJOINING))
                 && membership.voters().stream()
                         .allMatch(other ->
                                 other.equals(self) || other.equals(node) || isAvailable(membership, other, nowMillis));
@@ -154,7 +154,7 @@ public final class ConfChangePlanner {
         return next(membership, leaderCorrupt, nowMillis).isPresent()
                 || !isAtTarget(membership)
                 || membership.learners().stream()
-                        .anyMatch(node -> membership.has(node, Membership.MemberType.RETURNING));
+                        .anyMatch(node -> membership.has(node, Membership.MemberType.REJOINING));
     }
 
     private boolean isAtTarget(Membership membership) {

@@ -111,12 +111,12 @@ public final class LeaderState {
         if (transfer != null) {
             return Optional.of(TransferRejection.TRANSFERRING);
         } else if (target.equals(self)) {
-            return Optional.of(TransferRejection.UNCHANGED);
+            return Optional.of(TransferRejection.ALREADY_LEADER);
         } else if (progress == null || !countsForQuorum(target, progress)) {
             return Optional.of(TransferRejection.NOT_A_VOTER);
         }
         boolean silent = !progress.wasActiveSince(nowMillis - settings.electionTimeoutMillisMin());
-        return silent ? Optional.of(TransferRejection.SILENT) : Optional.empty();
+        return silent ? Optional.of(TransferRejection.TARGET_UNRESPONSIVE) : Optional.empty();
     }
 
     /** Starts a leadership transfer if this leader's disk is slow or corrupt. Called periodically. */

@@ -18,7 +18,7 @@ public final class Membership {
         VOTER,
         LEARNER,
         /** A former voter that lost its disk. It is a learner until it has caught up, and is then promoted again. */
-        RETURNING
+        REJOINING
     }
 
     /**

@@ -86,7 +86,7 @@ public sealed interface MembershipChange {
 
         @Override
         public Membership applyTo(Membership before) {
-            MemberType type = before.has(node, MemberType.LEARNER) ? MemberType.LEARNER : MemberType.RETURNING;
+            MemberType type = before.has(node, MemberType.LEARNER) ? MemberType.LEARNER : MemberType.REJOINING;
             return before.with(node, type, incarnation);
         }
     }

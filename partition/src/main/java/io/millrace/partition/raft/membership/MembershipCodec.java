@@ -62,7 +62,7 @@ public final class MembershipCodec {
         return switch (type) {
             case VOTER -> 1;
             case LEARNER -> 2;
-            case RETURNING -> 3;
+            case REJOINING -> 3;
         };
     }
 
@@ -70,7 +70,7 @@ public final class MembershipCodec {
         return switch (code) {
             case 1 -> MemberType.VOTER;
             case 2 -> MemberType.LEARNER;
-            case 3 -> MemberType.RETURNING;
+            case 3 -> MemberType.REJOINING;
             default -> throw new IllegalArgumentException("unknown member type code " + code);
         };
     }

@@ -43,7 +43,7 @@ public final class ReassignmentPlanner {
         boolean hasCaughtUp(NodeId node);
 
         /** Returns whether the member has not responded recently. */
-        boolean isSilent(NodeId node);
+        boolean isUnresponsive(NodeId node);
     }
 
     private final Membership current;
@@ -116,7 +116,7 @@ public final class ReassignmentPlanner {
     }
 
     /**
-     * Returns the next promotion. Members that lost their disk ({@link MemberType#RETURNING}) are promoted separately.
+     * Returns the next promotion. Members that lost their disk ({@link MemberType#REJOINING}) are promoted separately.
      */
     private Optional<MembershipChange> promotion() {
         boolean awaitsLearner = keepsLearners
@@ -135,7 +135,7 @@ public final class ReassignmentPlanner {
      * others.
      */
     private Optional<MembershipChange> addition() {
-        boolean isBusy = current.learners().stream().anyMatch(node -> !peers.isSilent(node));
+        boolean isBusy = current.learners().stream().anyMatch(node -> !peers.isUnresponsive(node));
         return isBusy || exceedsTargetSize()
                 ? Optional.empty()
                 : target.stream()

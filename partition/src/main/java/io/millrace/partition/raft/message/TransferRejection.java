@@ -8,7 +8,7 @@ public enum TransferRejection {
     /** The target cannot be elected. */
     NOT_A_VOTER,
     /** The target is already the leader. */
-    UNCHANGED,
+    ALREADY_LEADER,
     /** The target has not responded recently. */
-    SILENT
+    TARGET_UNRESPONSIVE
 }

@@ -11,7 +11,7 @@ public enum EntryType {
     /** A new membership of the group, encoded by {@link MembershipCodec}. */
     CONFIGURATION(3),
     /** The leader's decision to truncate the log prefix. The state machine defines the payload. */
-    TRIM(4),
+    TRUNCATE_PREFIX(4),
     /**
      * Metadata that the leader computed for the records that follow in the log, and that is meaningless without them.
      * The state machine defines the payload.
@@ -47,7 +47,7 @@ public enum EntryType {
             case 1 -> NOOP;
             case 2 -> DATA;
             case 3 -> CONFIGURATION;
-            case 4 -> TRIM;
+            case 4 -> TRUNCATE_PREFIX;
             case 5 -> DIGEST;
             case 6 -> TIME;
             default -> throw new IllegalArgumentException("unknown entry type code " + code);

@@ -46,7 +46,7 @@ import org.jspecify.annotations.Nullable;
  * journaled, because Akka Persistence runs {@code thenRun} after the write and stashes later commands until then. A
  * {@link LogWriter} writes the log concurrently with replication.
  */
-public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVote, TermAndVote> {
+public final class RaftActor extends EventSourcedBehavior<RaftCommand, PersistedHardState, PersistedHardState> {
 
     record FromLog(LogWriter.Event event) implements RaftCommand.Internal {}
 
@@ -163,12 +163,12 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
     // Persistent state
 
     @Override
-    public TermAndVote emptyState() {
-        return TermAndVote.of(HardState.INITIAL);
+    public PersistedHardState emptyState() {
+        return PersistedHardState.of(HardState.INITIAL);
     }
 
     @Override
-    public EventHandler<TermAndVote, TermAndVote> eventHandler() {
+    public EventHandler<PersistedHardState, PersistedHardState> eventHandler() {
         return (state, event) -> event;
     }
 
@@ -188,7 +188,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
     }
 
     @Override
-    public SignalHandler<TermAndVote> signalHandler() {
+    public SignalHandler<PersistedHardState> signalHandler() {
         return newSignalHandlerBuilder()
                 .onSignal(RecoveryCompleted.instance(), state -> actor.getLog()
                         .debug("{} recovered {}", group.id(), state))
@@ -218,11 +218,11 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
     // Commands
 
     @Override
-    public CommandHandler<RaftCommand, TermAndVote, TermAndVote> commandHandler() {
+    public CommandHandler<RaftCommand, PersistedHardState, PersistedHardState> commandHandler() {
         return this::onCommand;
     }
 
-    private Effect<TermAndVote, TermAndVote> onCommand(TermAndVote state, RaftCommand command) {
+    private Effect<PersistedHardState, PersistedHardState> onCommand(PersistedHardState state, RaftCommand command) {
         RaftMember running = member;
         boolean quarantined = running != null && running.isQuarantined();
         try {
@@ -253,7 +253,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         }
     }
 
-    private Effect<TermAndVote, TermAndVote> onCommandWhileStarting(TermAndVote state, RaftCommand command) {
+    private Effect<PersistedHardState, PersistedHardState> onCommandWhileStarting(PersistedHardState state, RaftCommand command) {
         if (command instanceof FromLog fromLog && fromLog.event() instanceof LogWriter.Opened opened) {
             return onOpened(state, opened);
         } else if (command instanceof FromLog fromLog && fromLog.event() instanceof LogWriter.Absent absent) {
@@ -261,7 +261,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         } else if (command instanceof ConfigurationRead read) {
             return recoverFromLog(read);
         } else if (command instanceof RaftCommand.Propose propose) {
-            owner.tell(new RaftEvent.ProposalRefused(propose.proposalId(), propose.term()));
+            owner.tell(new RaftEvent.ProposalRejected(propose.proposalId(), propose.term()));
         } else if (command instanceof RaftCommand.ReadIndex read) {
             owner.tell(new RaftEvent.ReadIndexResult(
                     read.readId(), new ReadOutcome.Rejected(ReadOutcome.Reason.NO_LEADER)));
@@ -285,7 +285,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
                 && deliver.message().message() instanceof PreVoteRequest;
     }
 
-    private Effect<TermAndVote, TermAndVote> onOpened(TermAndVote state, LogWriter.Opened opened) {
+    private Effect<PersistedHardState, PersistedHardState> onOpened(PersistedHardState state, LogWriter.Opened opened) {
         if (opened.created()) {
             start(state, opened);
             return Effect().unstashAll();
@@ -294,8 +294,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
     }
 
     /** Starts with the journaled hard state, or with a replacement if data loss is detected. */
-    private Effect<TermAndVote, TermAndVote> checkForDataLoss(
-            TermAndVote state, LogState found, LogWriter.@Nullable Opened opened) {
+    private Effect<PersistedHardState, PersistedHardState> checkForDataLoss(
+            PersistedHardState state, LogState found, LogWriter.@Nullable Opened opened) {
         LogPosition last = opened == null ? LogPosition.ZERO : opened.log().lastPosition();
         Optional<HardState> replacement = DataLossDetector.replacementHardState(
                 state.toHardState(), found, last, group.isBootstrapMember(), () -> SECURE_RANDOM.nextLong() | 1);
@@ -325,14 +325,14 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         return persistAndStart(replacement.get(), opened);
     }
 
-    private Effect<TermAndVote, TermAndVote> persistAndStart(HardState hardState, LogWriter.@Nullable Opened opened) {
+    private Effect<PersistedHardState, PersistedHardState> persistAndStart(HardState hardState, LogWriter.@Nullable Opened opened) {
         return Effect()
-                .persist(TermAndVote.of(hardState))
-                .thenRun((TermAndVote state) -> startOrCreateLog(state, opened))
+                .persist(PersistedHardState.of(hardState))
+                .thenRun((PersistedHardState state) -> startOrCreateLog(state, opened))
                 .thenUnstashAll();
     }
 
-    private void startOrCreateLog(TermAndVote state, LogWriter.@Nullable Opened opened) {
+    private void startOrCreateLog(PersistedHardState state, LogWriter.@Nullable Opened opened) {
         if (opened == null) {
             writer.tell(LogWriter.Create.INSTANCE);
         } else {
@@ -362,7 +362,7 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         actor.pipeToSelf(last, (found, failure) -> new ConfigurationRead(replacement, opened, found, failure));
     }
 
-    private Effect<TermAndVote, TermAndVote> recoverFromLog(ConfigurationRead read) {
+    private Effect<PersistedHardState, PersistedHardState> recoverFromLog(ConfigurationRead read) {
         Configuration last = read.last();
         if (last == null) {
             return fail(new LogWriter.Failed("has lost its journal and cannot read its log: " + read.failure(), false));
@@ -384,11 +384,11 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, TermAndVo
         return persistAndStart(recovered, read.opened());
     }
 
-    private void start(TermAndVote state, LogWriter.Opened found) {
+    private void start(PersistedHardState state, LogWriter.Opened found) {
         member = new RaftMember(actor, timers, Effect(), group, context, owner, writer, state, found);
     }
 
-    private Effect<TermAndVote, TermAndVote> fail(LogWriter.Failed failed) {
+    private Effect<PersistedHardState, PersistedHardState> fail(LogWriter.Failed failed) {
         owner.tell(new RaftEvent.Failed(failed.problem(), failed.outOfSpace()));
         return Effect().stop();
     }

@@ -16,7 +16,7 @@ public sealed interface RaftCommand {
 
     /**
      * Replicates the payload as one entry, if this member is still the leader in {@code term}. The response is
-     * {@link RaftEvent.ProposalAppended} or {@link RaftEvent.ProposalRefused}.
+     * {@link RaftEvent.ProposalAppended} or {@link RaftEvent.ProposalRejected}.
      *
      * @param proposalId chosen by the owner and echoed in the response
      */

@@ -78,7 +78,7 @@ public sealed interface RaftEvent {
     record ProposalAppended(long proposalId, long index) implements RaftEvent {}
 
     /** The proposal was not appended and never will be, because this member is not the leader in that term. */
-    record ProposalRefused(long proposalId, long term) implements RaftEvent {}
+    record ProposalRejected(long proposalId, long term) implements RaftEvent {}
 
     /**
      * The response to a ReadIndex request. With {@link ReadOutcome.Ready}, a replica that has applied the given index
@@ -91,9 +91,9 @@ public sealed interface RaftEvent {
      * this event when the counts change. A new leader first gives all members time to respond.
      *
      * @param voters the in-sync voters, including the leader
-     * @param behind the members that are not in sync, including learners
+     * @param lagging the members that are not in sync, including learners
      */
-    record MembersInSync(int voters, int behind) implements RaftEvent {}
+    record MembersInSync(int voters, int lagging) implements RaftEvent {}
 
     /** The log is no longer {@link ReplicaLog#isBehind}. */
     record CaughtUp() implements RaftEvent {}

@@ -58,7 +58,7 @@ final class RaftMember {
 
     private final ActorContext<RaftCommand> actor;
     private final TimerScheduler<RaftCommand> timers;
-    private final EffectFactories<TermAndVote, TermAndVote> effects;
+    private final EffectFactories<PersistedHardState, PersistedHardState> effects;
     private final RaftGroup group;
     private final ReplicaContext context;
     private final ActorRef<RaftEvent> owner;
@@ -104,12 +104,12 @@ final class RaftMember {
     RaftMember(
             ActorContext<RaftCommand> actor,
             TimerScheduler<RaftCommand> timers,
-            EffectFactories<TermAndVote, TermAndVote> effects,
+            EffectFactories<PersistedHardState, PersistedHardState> effects,
             RaftGroup group,
             ReplicaContext context,
             ActorRef<RaftEvent> owner,
             ActorRef<LogWriter.Command> writer,
-            TermAndVote state,
+            PersistedHardState state,
             LogWriter.Opened found) {
         this.actor = actor;
         this.timers = timers;
@@ -191,7 +191,7 @@ final class RaftMember {
      *
      * @return the state to persist and the actions to run afterwards
      */
-    Effect<TermAndVote, TermAndVote> on(RaftCommand command) {
+    Effect<PersistedHardState, PersistedHardState> on(RaftCommand command) {
         if (command instanceof FromPeer fromPeer) {
             return onPeerMessage(fromPeer.message());
         } else if (command instanceof FromConnection fromConnection) {
@@ -224,7 +224,7 @@ final class RaftMember {
                 return stepIf(electionPermit.request(new Input.TimePassed(), nowMillis()));
             }
             refreshReachability();
-            Effect<TermAndVote, TermAndVote> effect = step(new Input.TimePassed());
+            Effect<PersistedHardState, PersistedHardState> effect = step(new Input.TimePassed());
             reportInSync();
             return effect;
         } else if (command instanceof RaftCommand.SetMembers change) {
@@ -235,7 +235,7 @@ final class RaftMember {
         } else if (command instanceof RaftCommand.TransferLeadership request) {
             return stepWithResponse(new Input.TransferLeadership(request.target()), response -> {
                 if (response instanceof CommandResult.TransferRejected refused) {
-                    request.replyTo().tell(new TransferOutcome.Refused(refused.reason()));
+                    request.replyTo().tell(new TransferOutcome.Rejected(refused.reason()));
                 } else {
                     transfer = request;
                 }
@@ -260,8 +260,8 @@ final class RaftMember {
     }
 
     /** Handles a notification from the failure detector. */
-    private Effect<TermAndVote, TermAndVote> onReachabilityChange(Input reachability) {
-        Effect<TermAndVote, TermAndVote> effect = step(reachability);
+    private Effect<PersistedHardState, PersistedHardState> onReachabilityChange(Input reachability) {
+        Effect<PersistedHardState, PersistedHardState> effect = step(reachability);
         reportInSync();
         return effect;
     }
@@ -287,11 +287,11 @@ final class RaftMember {
         isrTracker.check(core, nowMillis()).ifPresent(owner::tell);
     }
 
-    private Effect<TermAndVote, TermAndVote> onPeerMessage(PeerMessage received) {
+    private Effect<PersistedHardState, PersistedHardState> onPeerMessage(PeerMessage received) {
         return peers.recordContact(received) ? onMessage(received.message()) : none();
     }
 
-    private Effect<TermAndVote, TermAndVote> onMessage(Message message) {
+    private Effect<PersistedHardState, PersistedHardState> onMessage(Message message) {
         // Ignore granted pre-votes while waiting for an election permit. Other groups go first, and this member retries
         // later.
         boolean isLate =
@@ -330,7 +330,7 @@ final class RaftMember {
                 : message;
     }
 
-    private Effect<TermAndVote, TermAndVote> onLogEvent(LogWriter.Event event) {
+    private Effect<PersistedHardState, PersistedHardState> onLogEvent(LogWriter.Event event) {
         if (event instanceof LogWriter.Durable durable) {
             // an older epoch may refer to entries that have since been truncated
             if (durable.epoch() == core.logEpoch()) {
@@ -349,7 +349,7 @@ final class RaftMember {
         return effects.unhandled();
     }
 
-    private Effect<TermAndVote, TermAndVote> onPropose(RaftCommand.Propose propose) {
+    private Effect<PersistedHardState, PersistedHardState> onPropose(RaftCommand.Propose propose) {
         if (core.isTransferring()) {
             queuedProposals.add(propose);
         } else {
@@ -361,7 +361,7 @@ final class RaftMember {
     /** Appends or rejects a proposal. Does not change term or vote. */
     private void propose(RaftCommand.Propose propose) {
         if (!core.mayPropose(propose.term())) {
-            owner.tell(new RaftEvent.ProposalRefused(propose.proposalId(), propose.term()));
+            owner.tell(new RaftEvent.ProposalRejected(propose.proposalId(), propose.term()));
             return;
         }
         Output out =
@@ -407,7 +407,7 @@ final class RaftMember {
         }
     }
 
-    private Effect<TermAndVote, TermAndVote> onSnapshotBuilt(SnapshotBuilt built) {
+    private Effect<PersistedHardState, PersistedHardState> onSnapshotBuilt(SnapshotBuilt built) {
         Snapshot snapshot = built.snapshot();
         if (snapshot != null) {
             writer.tell(new LogWriter.TruncatePrefix(snapshot));
@@ -422,19 +422,19 @@ final class RaftMember {
 
     // Executing outputs
 
-    private Effect<TermAndVote, TermAndVote> none() {
+    private Effect<PersistedHardState, PersistedHardState> none() {
         return effects.none();
     }
 
-    private Effect<TermAndVote, TermAndVote> stepIf(Optional<Input> input) {
+    private Effect<PersistedHardState, PersistedHardState> stepIf(Optional<Input> input) {
         return input.map(this::step).orElseGet(this::none);
     }
 
-    private Effect<TermAndVote, TermAndVote> step(Input input) {
+    private Effect<PersistedHardState, PersistedHardState> step(Input input) {
         return perform(core.step(nowMillis(), input));
     }
 
-    private Effect<TermAndVote, TermAndVote> stepWithResponse(Input input, Consumer<CommandResult> onResponse) {
+    private Effect<PersistedHardState, PersistedHardState> stepWithResponse(Input input, Consumer<CommandResult> onResponse) {
         Output out = core.step(nowMillis(), input);
         out.result().ifPresent(onResponse);
         return perform(out);
@@ -461,9 +461,9 @@ final class RaftMember {
     }
 
     /** Executes an output in the order that {@link Output} requires. */
-    private Effect<TermAndVote, TermAndVote> perform(Output out) {
+    private Effect<PersistedHardState, PersistedHardState> perform(Output out) {
         if (out.hardState().isPresent()) {
-            TermAndVote next = TermAndVote.of(out.hardState().get());
+            PersistedHardState next = PersistedHardState.of(out.hardState().get());
             return effects.persist(next).thenRun(persisted -> {
                 logRecoveryCompleted(next.recovering());
                 performSideEffects(out);
@@ -486,15 +486,15 @@ final class RaftMember {
             // reject them before the role change is reported: a definite failure is better than an unknown outcome
             proposeQueued();
         }
-        ArrayDeque<Output> todo = new ArrayDeque<>();
-        todo.add(first);
-        while (!todo.isEmpty()) {
-            Output out = todo.removeFirst();
+        ArrayDeque<Output> pendingOutputs = new ArrayDeque<>();
+        pendingOutputs.add(first);
+        while (!pendingOutputs.isEmpty()) {
+            Output out = pendingOutputs.removeFirst();
             updateCachedLog(out);
             notifyOwner(out);
             out.messages().forEach(peers::send);
             for (Output.Replicate request : out.replicate()) {
-                sender.send(request).ifPresent(sent -> todo.add(core.step(nowMillis(), sent)));
+                sender.send(request).ifPresent(sent -> pendingOutputs.add(core.step(nowMillis(), sent)));
             }
             out.sendSnapshot().forEach(sender::send);
             writeLog(out);

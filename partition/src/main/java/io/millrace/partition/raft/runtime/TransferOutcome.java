@@ -10,5 +10,5 @@ public sealed interface TransferOutcome {
     /** The target did not take over within an election timeout. This member remains the leader. */
     record TimedOut() implements TransferOutcome {}
 
-    record Refused(TransferRejection reason) implements TransferOutcome {}
+    record Rejected(TransferRejection reason) implements TransferOutcome {}
 }

@@ -7,7 +7,7 @@ package io.millrace.partition.replica.api;
  *     {@link PartitionReply.Overloaded}
  * @param proposalBytesMax the bytes merged into one proposal; a single larger request is still proposed
  * @param proposalsInflightMax the number of uncommitted proposals; at the limit, requests queue up and are merged
- * @param waitingFetchesMax the number of long polls; above it, fetches get {@link PartitionReply.Overloaded}
+ * @param delayedFetchesMax the number of long polls; above it, fetches get {@link PartitionReply.Overloaded}
  * @param fetchBytesMax the cap on the size of a fetch response; a single larger batch is still returned
  * @param producerExpiryMillis the minimum time that an idempotent producer's state is retained; can be changed at
  *     runtime
@@ -18,7 +18,7 @@ public record PartitionSettings(
         int queueBytesMax,
         int proposalBytesMax,
         int proposalsInflightMax,
-        int waitingFetchesMax,
+        int delayedFetchesMax,
         int fetchBytesMax,
         long producerExpiryMillis,
         int proposalRequestsMax,

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param state {@code RECOVERING} while the log is being opened or its end offset looked up, {@code REBUILDING} while
  *     the replica cannot vote after data loss, {@code RUNNING} or {@code FAILED}
  * @param problem the cause of the failure; null unless the replica has failed
- * @param damage a description of log corruption that the replica keeps running with; null if none is known
+ * @param corruption a description of log corruption that the replica keeps running with; null if none is known
  * @param role {@code FOLLOWER}, {@code PRE_CANDIDATE}, {@code CANDIDATE} or {@code LEADER}
  * @param leader the known leader of {@code term}; null if there is none
  * @param logStartOffset the first offset that can be read
@@ -31,7 +31,7 @@ public record PartitionStatus(
         int brokerId,
         String state,
         @Nullable String problem,
-        @Nullable String damage,
+        @Nullable String corruption,
         String role,
         long term,
         @Nullable Integer leader,
@@ -73,8 +73,8 @@ public record PartitionStatus(
 
     /** Returns the status of a member whose log does not hold records, such as a metadata replica. */
     public static PartitionStatus withoutRecords(
-            ReplicaId id, RaftStatus raft, ReplicaLog log, @Nullable String damage) {
-        return running(id, raft, new PartitionOffsets(0, 0, 0), log, damage, ProposalCounters.NONE);
+            ReplicaId id, RaftStatus raft, ReplicaLog log, @Nullable String corruption) {
+        return running(id, raft, new PartitionOffsets(0, 0, 0), log, corruption, ProposalCounters.NONE);
     }
 
     public static PartitionStatus running(
@@ -82,7 +82,7 @@ public record PartitionStatus(
             RaftStatus raft,
             PartitionOffsets offsets,
             ReplicaLog log,
-            @Nullable String damage,
+            @Nullable String corruption,
             ProposalCounters proposed) {
         List<Peer> peers = raft.peers().entrySet().stream()
                 .map(peer -> new Peer(
@@ -101,7 +101,7 @@ public record PartitionStatus(
                 id.brokerId(),
                 raft.hardState().recovering() ? "REBUILDING" : "RUNNING",
                 null,
-                damage,
+                corruption,
                 raft.role().name(),
                 raft.hardState().term(),
                 raft.leader().map(NodeId::value).orElse(null),

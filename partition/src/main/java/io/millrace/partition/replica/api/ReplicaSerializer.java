@@ -406,8 +406,8 @@ public final class ReplicaSerializer extends SerializerWithStringManifest implem
     }
 
     private static void putVerdict(ByteBuffer to, SequenceVerdict verdict) {
-        if (verdict instanceof SequenceVerdict.OutOfOrder gap) {
-            to.put((byte) 1).putInt(gap.expectedSequence());
+        if (verdict instanceof SequenceVerdict.OutOfOrder outOfOrder) {
+            to.put((byte) 1).putInt(outOfOrder.expectedSequence());
         } else if (verdict instanceof SequenceVerdict.Fenced fenced) {
             to.put((byte) 2).putShort(fenced.currentEpoch());
         } else if (verdict instanceof SequenceVerdict.DuplicateTooOld) {

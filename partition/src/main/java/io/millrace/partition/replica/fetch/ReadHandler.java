@@ -110,8 +110,8 @@ public final class ReadHandler {
         this.replica = replica;
         this.load = load;
         this.delayedFetches =
-                new DelayedFetches(timers, monotonicMillis, settings.waitingFetchesMax(), FetchTimedOut::new);
-        this.linearizableReads = new LinearizableReads(settings.waitingFetchesMax());
+                new DelayedFetches(timers, monotonicMillis, settings.delayedFetchesMax(), FetchTimedOut::new);
+        this.linearizableReads = new LinearizableReads(settings.delayedFetchesMax());
     }
 
     public void on(Internal event) {
@@ -205,9 +205,9 @@ public final class ReadHandler {
 
     private void reject(PartitionCommand read, ReadOutcome.Reason reason) {
         if (reason == ReadOutcome.Reason.OVERLOADED && read instanceof Fetch fetch) {
-            respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.waitingFetchesMax()));
+            respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.delayedFetchesMax()));
         } else if (reason == ReadOutcome.Reason.OVERLOADED && read instanceof GetOffsets get) {
-            respond(get, new PartitionReply.Overloaded(get.requestId(), settings.waitingFetchesMax()));
+            respond(get, new PartitionReply.Overloaded(get.requestId(), settings.delayedFetchesMax()));
         } else {
             reject(read);
         }
@@ -331,14 +331,14 @@ public final class ReadHandler {
         }
     }
 
-    private PartitionReply onReadFailure(long requestId, String what, @Nullable Throwable failure) {
+    private PartitionReply onReadFailure(long requestId, String subject, @Nullable Throwable failure) {
         if (!replica.isServing()
                 && replica.problem() == null
                 && LogCorruption.find(failure).isEmpty()) {
             return rejection(requestId); // the log may have been truncated or replaced during the read
         }
         LogCorruption.find(failure).ifPresentOrElse(replica::onCorruption, () -> actor.getLog()
-                .error("{} cannot read {}", id, what, failure));
+                .error("{} cannot read {}", id, subject, failure));
         return new PartitionReply.ReplicaFailed(
                 requestId, "cannot read the log: " + (failure == null ? "" : failure.getMessage()));
     }
@@ -351,9 +351,9 @@ public final class ReadHandler {
         // A result that ends before the high watermark has hit the size limit, so waiting would add nothing.
         boolean hitSizeLimit =
                 !batches.isEmpty() && batches.nextOffset() < replica.offsets().highWatermark();
-        boolean enough = hitSizeLimit || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());
+        boolean hasEnoughBytes = hitSizeLimit || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());
         boolean mayWait = replica.isServing() || (fetch.mode().anyReplica() && replica.problem() == null);
-        if (enough || fetch.maxWaitMillis() <= 0 || !mayWait) {
+        if (hasEnoughBytes || fetch.maxWaitMillis() <= 0 || !mayWait) {
             load.fetched(batches.sizeBytes());
             respond(
                     fetch,
@@ -364,7 +364,7 @@ public final class ReadHandler {
                             replica.offsets().highWatermark()));
         } else if (!delayedFetches.add(
                 fetch, Math.min(fetch.minBytes(), maxBytes(fetch)) - (long) batches.sizeBytes())) {
-            respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.waitingFetchesMax()));
+            respond(fetch, new PartitionReply.Overloaded(fetch.requestId(), settings.delayedFetchesMax()));
         }
     }
 }

@@ -120,11 +120,11 @@ final class ProposalBatcher {
      * proposal.
      */
     long lingerNanos() {
-        boolean wantsMore = settings.lingerMillis() > 0
+        boolean shouldLinger = settings.lingerMillis() > 0
                 && !waiting.isEmpty()
                 && waiting.size() < settings.proposalRequestsMax()
                 && waiting.stream().mapToLong(Produce::sizeBytes).sum() < settings.proposalBytesMax();
-        return wantsMore ? Math.max(0, lingerDeadlineNanos - clockNanos.getAsLong()) : 0;
+        return shouldLinger ? Math.max(0, lingerDeadlineNanos - clockNanos.getAsLong()) : 0;
     }
 
     /**

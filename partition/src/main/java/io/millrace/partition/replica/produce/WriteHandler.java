@@ -237,7 +237,7 @@ public final class WriteHandler {
         proposals.onAppended(proposal.proposalId(), proposal.index());
     }
 
-    public void onRejected(RaftEvent.ProposalRefused proposal) {
+    public void onRejected(RaftEvent.ProposalRejected proposal) {
         proposals.onRejected(proposal.proposalId(), assigned -> respondNotLeader(assigned.request()));
     }
 

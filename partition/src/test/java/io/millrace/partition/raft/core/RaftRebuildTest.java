@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests of how a member discards a corrupt log and is rebuilt, once its group can spare it (decision 011). */
 class RaftRebuildTest {
-    private static final Membership THIRD_REBUILDING = voters(1, 2, 3).with(node(3), MemberType.RETURNING, 1);
+    private static final Membership THIRD_REBUILDING = voters(1, 2, 3).with(node(3), MemberType.REJOINING, 1);
 
     private static Message.RebuildRequest request(int from, long term) {
         return new Message.RebuildRequest(node(from), SELF, term, 0);
@@ -63,7 +63,7 @@ class RaftRebuildTest {
         @Test
         void keepsItsLogUntilReadmissionIsCommitted() {
             harness.step(new Input.LogCorrupted());
-            harness.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3).with(SELF, MemberType.RETURNING, 1));
+            harness.receiveConfiguration(2, 1, at(1, 1), 1, voters(1, 2, 3).with(SELF, MemberType.REJOINING, 1));
             harness.allDurable();
             assertThat(harness.core.mustDiscardLog())
                     .as("the entry could still be truncated")
@@ -77,7 +77,7 @@ class RaftRebuildTest {
             HardState recovering = HardState.recovering(1, Optional.empty(), HardState.nextIncarnation(0));
             RaftHarness rebuilt = restarted(3, recovering);
             rebuilt.receiveConfiguration(
-                    2, 1, LogPosition.ZERO, 1, voters(1, 2, 3).with(SELF, MemberType.RETURNING, 1));
+                    2, 1, LogPosition.ZERO, 1, voters(1, 2, 3).with(SELF, MemberType.REJOINING, 1));
             rebuilt.allDurable();
             assertThat(rebuilt.core.mustDiscardLog()).isFalse();
             assertThat(rebuilt.core.isRecovered()).isTrue();

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 /** Tests of a member that has lost its disk (decision 008). */
 class RaftRecoveryTest {
     private static final long NEW_INCARNATION = 77;
-    private static final Membership SELF_RETURNING = voters(1, 2, 3).with(SELF, MemberType.RETURNING, NEW_INCARNATION);
+    private static final Membership SELF_REJOINING = voters(1, 2, 3).with(SELF, MemberType.REJOINING, NEW_INCARNATION);
 
     @Nested
     @DisplayName("the recovering member")
@@ -104,7 +104,7 @@ class RaftRecoveryTest {
         @Test
         void votesAgainOnceReadmissionIsCommitted() {
             RaftHarness harness = recovering();
-            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_RETURNING);
+            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_REJOINING);
             harness.allDurable();
             assertThat(harness.core.isRecovered())
                     .as("the entry could still be overwritten")
@@ -119,7 +119,7 @@ class RaftRecoveryTest {
         @Test
         void laterConfigurationImpliesReadmissionIsCommitted() {
             RaftHarness harness = recovering();
-            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_RETURNING);
+            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_REJOINING);
             harness.receiveConfiguration(
                     2, 5, at(1, 5), 0, voters(1, 2, 3).with(SELF, MemberType.VOTER, NEW_INCARNATION));
             harness.allDurable();
@@ -130,7 +130,7 @@ class RaftRecoveryTest {
         @Test
         void staysRecoveringUntilReadmissionIsOnItsDisk() {
             RaftHarness harness = recovering();
-            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_RETURNING);
+            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_REJOINING);
             Output committed = harness.receiveAppend(2, 5, at(1, 5), 1);
             assertThat(committed.committed()).hasValue(1);
             assertThat(committed.hardState()).isEmpty();
@@ -142,7 +142,7 @@ class RaftRecoveryTest {
         @Test
         void doesNotVoteInTermOfReadmittingLeader() {
             RaftHarness harness = recovering();
-            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_RETURNING);
+            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_REJOINING);
             harness.allDurable();
             harness.receiveAppend(2, 5, at(1, 5), 1);
             harness.advanceClock(600);
@@ -154,7 +154,7 @@ class RaftRecoveryTest {
         void ignoresReadmissionOfAnotherIncarnation() {
             RaftHarness harness = recovering();
             harness.receiveConfiguration(
-                    2, 5, LogPosition.ZERO, 0, voters(1, 2, 3).with(SELF, MemberType.RETURNING, NEW_INCARNATION + 1));
+                    2, 5, LogPosition.ZERO, 0, voters(1, 2, 3).with(SELF, MemberType.REJOINING, NEW_INCARNATION + 1));
             harness.allDurable();
             harness.receiveAppend(2, 5, at(1, 5), 1);
             assertThat(harness.core.isRecovered()).isFalse();
@@ -163,12 +163,12 @@ class RaftRecoveryTest {
         @Test
         void staysRecoveredAfterRestart() { // found by the simulator
             RaftHarness harness = recovering();
-            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_RETURNING);
+            harness.receiveConfiguration(2, 5, LogPosition.ZERO, 0, SELF_REJOINING);
             harness.allDurable();
             HardState known =
                     harness.receiveAppend(2, 5, at(1, 5), 1).hardState().orElseThrow();
             assertThat(restarted(3, known, 5).core.isRecovered()).isTrue();
-            assertThat(restarted(3, known, 5).membership()).isEqualTo(SELF_RETURNING);
+            assertThat(restarted(3, known, 5).membership()).isEqualTo(SELF_REJOINING);
         }
 
         private RaftHarness recovering() {
@@ -185,7 +185,7 @@ class RaftRecoveryTest {
             Output output = harness.receiveRejected(3, 2, LogPosition.ZERO, NEW_INCARNATION);
             assertThat(output.append())
                     .containsExactly(RaftHarness.configuration(
-                            3, 2, voters(1, 2, 3).with(node(3), MemberType.RETURNING, NEW_INCARNATION)));
+                            3, 2, voters(1, 2, 3).with(node(3), MemberType.REJOINING, NEW_INCARNATION)));
         }
 
         @Test
@@ -262,7 +262,7 @@ class RaftRecoveryTest {
             harness.allAccepted(2);
             assertThat(harness.allAccepted(4).append()).hasSize(1);
             assertThat(harness.membership().members().get(node(3)))
-                    .isEqualTo(new Membership.Member(MemberType.RETURNING, NEW_INCARNATION));
+                    .isEqualTo(new Membership.Member(MemberType.REJOINING, NEW_INCARNATION));
         }
 
         @Test

@@ -370,7 +370,7 @@ class RaftSnapshotTest {
     @Test
     void recoveringMemberVotesOnceSnapshotWithItsIncarnationIsDurable() {
         RaftHarness harness = RaftHarness.restarted(3, HardState.recovering(0, Optional.empty(), 77));
-        Membership readmitted = voters(1, 2, 3).with(SELF, Membership.MemberType.RETURNING, 77);
+        Membership readmitted = voters(1, 2, 3).with(SELF, Membership.MemberType.REJOINING, 77);
         Payload bytes =
                 SnapshotCodec.encode(new Snapshot(at(4, 1), 0, new Configuration(at(3, 1), readmitted), Payload.EMPTY));
         harness.receive(new Message.InstallSnapshot(node(2), SELF, 3, SnapshotCodec.idOf(bytes), 0, bytes));

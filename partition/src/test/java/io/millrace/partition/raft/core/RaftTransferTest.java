@@ -117,13 +117,13 @@ class RaftTransferTest {
         void rejectsInvalidTransfers() {
             assertThat(transfer(follower(3, 1), 2)).isEqualTo(rejected(TransferRejection.NOT_LEADER));
             RaftHarness harness = stableLeader(3, 1);
-            assertThat(transfer(harness, 1)).isEqualTo(rejected(TransferRejection.UNCHANGED));
+            assertThat(transfer(harness, 1)).isEqualTo(rejected(TransferRejection.ALREADY_LEADER));
             assertThat(transfer(harness, 9)).isEqualTo(rejected(TransferRejection.NOT_A_VOTER));
             harness.change(new AddLearner(node(4)));
             assertThat(transfer(harness, 4)).isEqualTo(rejected(TransferRejection.NOT_A_VOTER));
             harness.elapse(600);
             harness.receiveAccepted(2, 2);
-            assertThat(transfer(harness, 3)).isEqualTo(rejected(TransferRejection.SILENT));
+            assertThat(transfer(harness, 3)).isEqualTo(rejected(TransferRejection.TARGET_UNRESPONSIVE));
             assertThat(transfer(harness, 2)).isEqualTo(new CommandResult.TransferStarted());
             assertThat(transfer(harness, 2)).isEqualTo(rejected(TransferRejection.TRANSFERRING));
         }

@@ -101,7 +101,7 @@ class LogModelTest {
     }
 
     @Provide
-    Arbitrary<ActionChain<Subject>> lives() {
+    Arbitrary<ActionChain<Subject>> operationChains() {
         Arbitrary<Integer> small = Arbitraries.integers().between(0, 12);
         Arbitrary<Integer> bodies = Arbitraries.integers().between(0, 600);
         Arbitrary<Operation> append = net.jqwik.api.Combinators.combine(small, bodies, Arbitraries.of(0, 0, 1))
@@ -146,7 +146,7 @@ class LogModelTest {
     }
 
     @Property(tries = 300)
-    void logBehavesLikeList(@ForAll("lives") ActionChain<Subject> lives) {
-        lives.run();
+    void logBehavesLikeList(@ForAll("lives") ActionChain<Subject> operationChains) {
+        operationChains.run();
     }
 }

@@ -131,7 +131,7 @@ public final class ReassigningGroup {
             }
 
             @Override
-            public boolean isSilent(NodeId node) {
+            public boolean isUnresponsive(NodeId node) {
                 return !reachable.contains(node);
             }
         };

@@ -214,7 +214,7 @@ class ReassignmentPlannerTest {
         }
 
         @Override
-        public boolean isSilent(NodeId node) {
+        public boolean isUnresponsive(NodeId node) {
             return unavailable.contains(node);
         }
     }

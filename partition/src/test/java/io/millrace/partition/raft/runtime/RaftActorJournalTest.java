@@ -60,10 +60,10 @@ class RaftActorJournalTest {
     @Test
     void recoversFromEveryJournalPrefixWithEveryPossibleLog(@TempDir Path root) throws IOException {
         SwappableDisk disk = new SwappableDisk(Files.createDirectories(root.resolve("life")));
-        EventSourcedBehaviorTestKit<RaftCommand, TermAndVote, TermAndVote> member = member(disk);
+        EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member = member(disk);
         awaitStart();
 
-        List<TermAndVote> journal = new ArrayList<>();
+        List<PersistedHardState> journal = new ArrayList<>();
         List<CrashPoint> crashPoints = new ArrayList<>(List.of(crashPoint(root, disk, journal, LogPosition.ZERO)));
         for (Message message : scenario()) {
             journal.addAll(member.runCommand(deliver(message)).events());
@@ -84,7 +84,7 @@ class RaftActorJournalTest {
                 member.restart();
                 awaitStart();
                 assertThat(member.getState())
-                        .isEqualTo(events == 0 ? TermAndVote.of(status(member).hardState()) : journal.get(events - 1));
+                        .isEqualTo(events == 0 ? PersistedHardState.of(status(member).hardState()) : journal.get(events - 1));
                 assertThat(status(member).hardState())
                         .isEqualTo(member.getState().toHardState());
                 assertThat(status(member).lastPosition()).isEqualTo(crashPoint.last());
@@ -94,7 +94,7 @@ class RaftActorJournalTest {
     }
 
     /** Asserts that the member rejects other candidates in the term it voted in, and leaders of earlier terms. */
-    private void assertHonorsTermAndVote(EventSourcedBehaviorTestKit<RaftCommand, TermAndVote, TermAndVote> member) {
+    private void assertHonorsTermAndVote(EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member) {
         long term = member.getState().term();
         LogPosition ahead = new LogPosition(1_000, term);
         Optional<NodeId> vote = member.getState().toHardState().vote();
@@ -162,7 +162,7 @@ class RaftActorJournalTest {
         return peer.receiveMessage(ReplicaGroup.TIMEOUT).message();
     }
 
-    private RaftStatus status(EventSourcedBehaviorTestKit<RaftCommand, TermAndVote, TermAndVote> member) {
+    private RaftStatus status(EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member) {
         return member.<RaftStatus>runCommand(RaftCommand.GetStatus::new).reply();
     }
 
@@ -174,7 +174,7 @@ class RaftActorJournalTest {
                         : FishingOutcomes.continueAndIgnore());
     }
 
-    private CrashPoint crashPoint(Path root, SwappableDisk disk, List<TermAndVote> journal, LogPosition last)
+    private CrashPoint crashPoint(Path root, SwappableDisk disk, List<PersistedHardState> journal, LogPosition last)
             throws IOException {
         Path kept = root.resolve("moment-" + journal.size() + "-" + last);
         return new CrashPoint(journal.size(), copy(disk.directory, kept), last);
@@ -189,7 +189,7 @@ class RaftActorJournalTest {
         return to;
     }
 
-    private EventSourcedBehaviorTestKit<RaftCommand, TermAndVote, TermAndVote> member(Disk disk) {
+    private EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member(Disk disk) {
         return EventSourcedBehaviorTestKit.create(
                 KIT.system(),
                 RaftActorTest.member(id, disk, new OpenLogs(), owner.getRef()),

@@ -259,7 +259,7 @@ class RaftActorTest {
         assertThat(nextResponse()).isEqualTo(new Message.VoteResponse(SELF, SECOND, 5, true));
         assertThat(JOURNAL.persistedInStorage(journalId))
                 .last()
-                .isEqualTo(TermAndVote.of(new HardState(5, Optional.of(SECOND))));
+                .isEqualTo(PersistedHardState.of(new HardState(5, Optional.of(SECOND))));
 
         restart();
         assertThat(status().hardState().term()).isEqualTo(5);
@@ -464,7 +464,7 @@ class RaftActorTest {
         replies.expectNoMessage(Duration.ZERO);
         deliver(new Message.VoteRequest(THIRD, SELF, 2, new LogPosition(1, 1), true));
         replies.expectMessage(new TransferOutcome.Transferred());
-        assertThat(await(RaftEvent.ProposalRefused.class).proposalId()).isEqualTo(77);
+        assertThat(await(RaftEvent.ProposalRejected.class).proposalId()).isEqualTo(77);
         // The role change must come second. Otherwise the owner would report the proposal's outcome as unknown.
         assertThat(await(RaftEvent.RoleChanged.class).role()).isEqualTo(Role.FOLLOWER);
     }
@@ -474,7 +474,7 @@ class RaftActorTest {
         becomeLeader();
         TestProbe<TransferOutcome> replies = KIT.createTestProbe();
         member.tell(new RaftCommand.TransferLeadership(new NodeId(9), replies.getRef()));
-        replies.expectMessage(new TransferOutcome.Refused(TransferRejection.NOT_A_VOTER));
+        replies.expectMessage(new TransferOutcome.Rejected(TransferRejection.NOT_A_VOTER));
     }
 
     @Test
@@ -573,7 +573,7 @@ class RaftActorTest {
             JOURNAL.persistForRecovery(journalId, journal.subList(0, length));
             member = start();
             awaitStart();
-            TermAndVote last = length == 0 ? TermAndVote.of(HardState.INITIAL) : (TermAndVote) journal.get(length - 1);
+            PersistedHardState last = length == 0 ? PersistedHardState.of(HardState.INITIAL) : (PersistedHardState) journal.get(length - 1);
             assertThat(status().hardState()).isEqualTo(last.toHardState());
         }
     }

@@ -16,23 +16,23 @@ public sealed interface GroupCommand {
      * Joins the group (epoch 0), or renews the session and reports the owned partitions. Returns
      * {@link GroupReply.Assigned} or an error.
      *
-     * @param membership required when joining; afterwards present only to change it
+     * @param settings required when joining; afterwards present only to change it
      * @param owned all partitions that the member is processing
      */
     record Heartbeat(
-            String group, String memberId, long epoch, Optional<MemberSettings> membership, Set<PartitionKey> owned)
+            String group, String memberId, long epoch, Optional<MemberSettings> settings, Set<PartitionKey> owned)
             implements GroupCommand {}
 
     /** Leaves the group. Returns {@link GroupReply.Done}. */
-    record Leave(String group, String memberId, boolean keepPlace) implements GroupCommand {}
+    record Leave(String group, String memberId, boolean retainAssignment) implements GroupCommand {}
 
     /**
      * Commits offsets. Returns {@link GroupReply.OffsetsCommitted} or an error.
      *
      * @param memberId empty for a standalone commit, which requires a group without members
-     * @param allowBack whether offsets may be lower than the committed ones
+     * @param allowRewind whether offsets may be lower than the committed ones
      */
-    record Commit(String group, String memberId, long epoch, List<PartitionOffset> offsets, boolean allowBack)
+    record Commit(String group, String memberId, long epoch, List<PartitionOffset> offsets, boolean allowRewind)
             implements GroupCommand {}
 
     /**

@@ -8,7 +8,7 @@ import java.util.SortedMap;
 
 /** A coordinator's response to a {@link GroupCommand}. The same compatibility rules apply. */
 public sealed interface GroupReply {
-    record Rejected(ApiError failure) implements GroupReply {}
+    record Rejected(ApiError error) implements GroupReply {}
 
     record Done() implements GroupReply {}
 
@@ -16,12 +16,12 @@ public sealed interface GroupReply {
      * A member's current assignment.
      *
      * @param assignment all partitions that the member may process
-     * @param names the topic names, by id
+     * @param topicNames the topic names, by id
      */
     record Assigned(
             long memberEpoch,
             List<PartitionKey> assignment,
-            SortedMap<Long, String> names,
+            SortedMap<Long, String> topicNames,
             long sessionTimeoutMillis,
             long rebalanceTimeoutMillis)
             implements GroupReply {
@@ -39,14 +39,14 @@ public sealed interface GroupReply {
      *
      * @param offset the offset that is now committed
      */
-    record CommitOutcome(Optional<Long> offset, Optional<ApiError> refusal) {}
+    record CommitOutcome(Optional<Long> offset, Optional<ApiError> error) {}
 
     /**
      * The committed offsets of a group.
      *
-     * @param names the topic names, by id
+     * @param topicNames the topic names, by id
      */
-    record Offsets(List<OffsetEntry> offsets, SortedMap<Long, String> names) implements GroupReply {}
+    record Offsets(List<OffsetEntry> offsets, SortedMap<Long, String> topicNames) implements GroupReply {}
 
     record OffsetEntry(PartitionKey partition, OffsetAndMetadata committed) {}
 
@@ -64,7 +64,7 @@ public sealed interface GroupReply {
      * The complete state of a group.
      *
      * @param assignor the assignor in use
-     * @param names the topic names, by id
+     * @param topicNames the topic names, by id
      */
     record Described(
             String group,
@@ -73,6 +73,6 @@ public sealed interface GroupReply {
             String assignor,
             SortedMap<String, Member> members,
             List<OffsetEntry> offsets,
-            SortedMap<Long, String> names)
+            SortedMap<Long, String> topicNames)
             implements GroupReply {}
 }

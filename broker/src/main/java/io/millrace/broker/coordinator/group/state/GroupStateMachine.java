@@ -86,9 +86,9 @@ public final class GroupStateMachine {
         }
         group.members().forEach((id, member) -> {
             SessionTracker.Key key = new SessionTracker.Key(group.name(), id);
-            sessions.renew(key, sinceMillis + member.membership().sessionTimeoutMillis());
+            sessions.renew(key, sinceMillis + member.settings().sessionTimeoutMillis());
             if (!member.revoking().isEmpty()) {
-                sessions.startRevocation(key, member.membership(), sinceMillis);
+                sessions.startRevocation(key, member.settings(), sinceMillis);
             }
         });
     }
@@ -145,7 +145,7 @@ public final class GroupStateMachine {
         Optional<Member> found = group.flatMap(known -> known.member(heartbeat.memberId()));
         if (found.isEmpty() && heartbeat.epoch() == 0) {
             return join(heartbeat, decision);
-        } else if (found.isEmpty() || found.get().away()) {
+        } else if (found.isEmpty() || found.get().temporarilyLeft()) {
             return error(new ApiError.UnknownMember(key.group(), key.memberId()));
         }
         Member member = found.get();
@@ -157,10 +157,10 @@ public final class GroupStateMachine {
                     new ApiError.FencedMemberEpoch(key.group(), key.memberId(), heartbeat.epoch(), member.epoch()));
         }
         MemberSettings membership = heartbeat
-                .membership()
-                .map(changed -> changed.withTimeoutsNotBelow(member.membership()))
-                .orElse(member.membership());
-        Optional<ApiError> problem = heartbeat.membership().flatMap(changed -> validate(changed, member.membership()));
+                .settings()
+                .map(changed -> changed.withTimeoutsNotBelow(member.settings()))
+                .orElse(member.settings());
+        Optional<ApiError> problem = heartbeat.settings().flatMap(changed -> validate(changed, member.settings()));
         if (problem.isPresent()) {
             return error(problem.get());
         }
@@ -169,7 +169,7 @@ public final class GroupStateMachine {
         if (heartbeat.epoch() == member.epoch()) {
             sessions.acknowledgeRevocation(key, decision.nowMillis + membership.rebalanceTimeoutMillis());
         }
-        boolean changed = !isRejoin && !membership.equals(member.membership());
+        boolean changed = !isRejoin && !membership.equals(member.settings());
         if (changed) {
             decision.emit(new CoordinatorRecord.MemberRecord(key.group(), key.memberId(), member.with(membership)));
             updateTargets(group.orElseThrow(), decision);
@@ -193,10 +193,10 @@ public final class GroupStateMachine {
     }
 
     private GroupReply join(GroupCommand.Heartbeat heartbeat, DecisionBuilder decision) {
-        if (heartbeat.membership().isEmpty()) {
+        if (heartbeat.settings().isEmpty()) {
             return error(new ApiError.InvalidRequest("subscription", "is required when joining"));
         }
-        MemberSettings membership = heartbeat.membership().get();
+        MemberSettings membership = heartbeat.settings().get();
         Optional<ApiError> problem = validate(membership, membership);
         if (problem.isPresent()) {
             return error(problem.get());
@@ -204,7 +204,7 @@ public final class GroupStateMachine {
         String name = heartbeat.group();
         Optional<Map.Entry<String, Member>> previousInstance =
                 membership.isStatic() ? instance(name, membership.instanceId()) : Optional.empty();
-        if (previousInstance.isPresent() && !previousInstance.get().getValue().away()) {
+        if (previousInstance.isPresent() && !previousInstance.get().getValue().temporarilyLeft()) {
             return error(new ApiError.InstanceIdInUse(
                     name, membership.instanceId(), previousInstance.get().getKey()));
         }
@@ -230,7 +230,7 @@ public final class GroupStateMachine {
         sessions.observeEpoch(key, epoch);
         ConsumerGroup group = table.group(name).orElseThrow();
         if (previousInstance.isEmpty()
-                || !previousInstance.get().getValue().membership().equals(membership)) {
+                || !previousInstance.get().getValue().settings().equals(membership)) {
             updateTargets(group, decision);
         }
         reconcile(group, decision);
@@ -247,7 +247,7 @@ public final class GroupStateMachine {
 
     private Optional<Map.Entry<String, Member>> instance(String group, String instanceId) {
         return table.group(group).flatMap(known -> known.members().entrySet().stream()
-                .filter(entry -> entry.getValue().membership().instanceId().equals(instanceId))
+                .filter(entry -> entry.getValue().settings().instanceId().equals(instanceId))
                 .findFirst());
     }
 
@@ -296,12 +296,12 @@ public final class GroupStateMachine {
         if (found.isEmpty()) {
             return new GroupReply.Done();
         }
-        if (leave.keepPlace() && found.get().membership().isStatic()) {
+        if (leave.retainAssignment() && found.get().settings().isStatic()) {
             SessionTracker.Key key = new SessionTracker.Key(leave.group(), leave.memberId());
             decision.emit(new CoordinatorRecord.MemberRecord(
                     leave.group(), leave.memberId(), found.get().leftTemporarily()));
             sessions.finishRevocation(key);
-            sessions.renew(key, decision.nowMillis + found.get().membership().sessionTimeoutMillis());
+            sessions.renew(key, decision.nowMillis + found.get().settings().sessionTimeoutMillis());
         } else {
             remove(leave.group(), leave.memberId(), decision);
             updateTargets(group.orElseThrow(), decision);
@@ -324,15 +324,15 @@ public final class GroupStateMachine {
     public GroupReply assigned(String group, String memberId) {
         return table.group(group)
                 .flatMap(known -> known.member(memberId))
-                .filter(member -> !member.away())
+                .filter(member -> !member.temporarilyLeft())
                 .<GroupReply>map(member -> {
                     Set<PartitionKey> owned = member.ownedSince().keySet();
                     return new GroupReply.Assigned(
                             member.epoch(),
                             List.copyOf(owned),
                             names(owned),
-                            member.membership().sessionTimeoutMillis(),
-                            member.membership().rebalanceTimeoutMillis());
+                            member.settings().sessionTimeoutMillis(),
+                            member.settings().rebalanceTimeoutMillis());
                 })
                 .orElseGet(() -> error(new ApiError.UnknownMember(group, memberId)));
     }
@@ -357,7 +357,7 @@ public final class GroupStateMachine {
         Map<PartitionKey, String> owners = group.owners();
         for (String id : List.copyOf(group.members().keySet())) {
             Member member = group.member(id).orElseThrow();
-            if (member.away()) {
+            if (member.temporarilyLeft()) {
                 continue;
             }
             SortedMap<PartitionKey, Long> owned = member.ownedSince();
@@ -383,7 +383,7 @@ public final class GroupStateMachine {
             }
             if (revokes) {
                 sessions.startRevocation(
-                        new SessionTracker.Key(group.name(), id), member.membership(), decision.nowMillis);
+                        new SessionTracker.Key(group.name(), id), member.settings(), decision.nowMillis);
             }
         }
     }
@@ -393,7 +393,7 @@ public final class GroupStateMachine {
     private GroupReply commit(GroupCommand.Commit commit, DecisionBuilder decision) {
         Optional<ConsumerGroup> group = table.group(commit.group());
         Optional<Member> member =
-                group.flatMap(known -> known.member(commit.memberId())).filter(known -> !known.away());
+                group.flatMap(known -> known.member(commit.memberId())).filter(known -> !known.temporarilyLeft());
         boolean fromMember = !commit.memberId().isEmpty();
         int members = group.map(known -> known.members().size()).orElse(0);
         if (!fromMember && members > 0) {
@@ -438,7 +438,7 @@ public final class GroupStateMachine {
         Optional<OffsetAndMetadata> before = table.group(name)
                 .flatMap(group -> Optional.ofNullable(group.offsets().get(offset.partition())));
         if (before.isPresent()
-                && !commit.allowBack()
+                && !commit.allowRewind()
                 && offset.committed().offset() < before.get().offset()) {
             return before.get().offset();
         }

@@ -23,21 +23,21 @@ import java.util.TreeSet;
  * @param owned the partitions that the member may process, each with the epoch of its grant
  * @param revoking the partitions that the member must release before another member gets them, each with the epoch of
  *     its grant
- * @param away whether this static member has left temporarily; it keeps its target and owns nothing
+ * @param temporarilyLeft whether this static member has left temporarily; it keeps its target and owns nothing
  */
 public record Member(
-        MemberSettings membership,
+        MemberSettings settings,
         long epoch,
         SortedSet<PartitionKey> target,
         List<HeldPartition> owned,
         List<HeldPartition> revoking,
-        boolean away) {
+        boolean temporarilyLeft) {
     /**
      * A partition that a member holds.
      *
-     * @param since the epoch in which it was granted
+     * @param grantEpoch the epoch in which it was granted
      */
-    public record HeldPartition(PartitionKey partition, long since) {}
+    public record HeldPartition(PartitionKey partition, long grantEpoch) {}
 
     public Member {
         target = Collections.unmodifiableSortedSet(new TreeSet<>(target));
@@ -45,29 +45,29 @@ public record Member(
         revoking = List.copyOf(revoking);
     }
 
-    static Member joining(MemberSettings membership, long epoch) {
-        return new Member(membership, epoch, Collections.emptySortedSet(), List.of(), List.of(), false);
+    static Member joining(MemberSettings settings, long epoch) {
+        return new Member(settings, epoch, Collections.emptySortedSet(), List.of(), List.of(), false);
     }
 
     Member with(MemberSettings changed) {
-        return new Member(changed, epoch, target, owned, revoking, away);
+        return new Member(changed, epoch, target, owned, revoking, temporarilyLeft);
     }
 
     Member withTarget(SortedSet<PartitionKey> changed) {
-        return new Member(membership, epoch, changed, owned, revoking, away);
+        return new Member(settings, epoch, changed, owned, revoking, temporarilyLeft);
     }
 
     Member leftTemporarily() {
-        return new Member(membership, epoch, target, List.of(), List.of(), true);
+        return new Member(settings, epoch, target, List.of(), List.of(), true);
     }
 
     /** Returns a copy with a new assignment and epoch. */
     Member withOwned(SortedMap<PartitionKey, Long> changed, SortedMap<PartitionKey, Long> toRevoke, long newEpoch) {
-        return new Member(membership, newEpoch, target, toList(changed), toList(toRevoke), away);
+        return new Member(settings, newEpoch, target, toList(changed), toList(toRevoke), temporarilyLeft);
     }
 
     Member withRevoking(SortedMap<PartitionKey, Long> remaining) {
-        return new Member(membership, epoch, target, owned, toList(remaining), away);
+        return new Member(settings, epoch, target, owned, toList(remaining), temporarilyLeft);
     }
 
     public SortedMap<PartitionKey, Long> ownedSince() {
@@ -80,13 +80,13 @@ public record Member(
 
     private static SortedMap<PartitionKey, Long> toMap(List<HeldPartition> held) {
         SortedMap<PartitionKey, Long> map = new TreeMap<>();
-        held.forEach(one -> map.put(one.partition(), one.since()));
+        held.forEach(one -> map.put(one.partition(), one.grantEpoch()));
         return map;
     }
 
     private static List<HeldPartition> toList(SortedMap<PartitionKey, Long> held) {
         List<HeldPartition> list = new ArrayList<>();
-        held.forEach((partition, since) -> list.add(new HeldPartition(partition, since)));
+        held.forEach((partition, grantEpoch) -> list.add(new HeldPartition(partition, grantEpoch)));
         return list;
     }
 }

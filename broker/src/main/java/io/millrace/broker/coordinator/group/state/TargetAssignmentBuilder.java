@@ -27,10 +27,10 @@ final class TargetAssignmentBuilder {
         List<AssignmentSpec.Member> members = new ArrayList<>();
         SortedMap<PartitionKey, Set<String>> partitions = new TreeMap<>();
         group.members().forEach((id, member) -> {
-            Set<Long> topicIds = resolveSubscription(member.membership(), topics, partitions);
-            String instance = member.membership().instanceId();
+            Set<Long> topicIds = resolveSubscription(member.settings(), topics, partitions);
+            String instance = member.settings().instanceId();
             members.add(new AssignmentSpec.Member(
-                    id, instance.isEmpty() ? id : instance, member.membership().rack(), topicIds, member.target()));
+                    id, instance.isEmpty() ? id : instance, member.settings().rack(), topicIds, member.target()));
         });
         return assignors.assign(assignorOf(group), new AssignmentSpec(members, partitions));
     }
@@ -60,7 +60,7 @@ final class TargetAssignmentBuilder {
     static String assignorOf(ConsumerGroup group) {
         SortedMap<String, Integer> votes = new TreeMap<>();
         group.members().values().stream()
-                .map(member -> member.membership().assignor())
+                .map(member -> member.settings().assignor())
                 .filter(name -> !name.isEmpty())
                 .forEach(name -> votes.merge(name, 1, Integer::sum));
         return votes.entrySet().stream()

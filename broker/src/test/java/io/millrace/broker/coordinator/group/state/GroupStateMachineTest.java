@@ -88,7 +88,7 @@ class GroupStateMachineTest {
     }
 
     private static ApiError errorOf(GroupReply reply) {
-        return ((GroupReply.Rejected) reply).failure();
+        return ((GroupReply.Rejected) reply).error();
     }
 
     private static GroupReply.CommitOutcome outcome(GroupReply reply) {
@@ -201,7 +201,7 @@ class GroupStateMachineTest {
                 .findFirst()
                 .orElseThrow()
                 .partition();
-        assertThat(outcome(commit("b", b.memberEpoch(), moving, 1, false)).refusal())
+        assertThat(outcome(commit("b", b.memberEpoch(), moving, 1, false)).error())
                 .contains(new ApiError.PartitionNotOwned(G, "b", "t", moving));
         // Allowed before the release, and with the old epoch for a partition that it still owns.
         assertThat(outcome(commit("a", half.memberEpoch(), moving, 6, false)).offset())
@@ -210,10 +210,10 @@ class GroupStateMachineTest {
                         .offset())
                 .contains(7L);
         heartbeat("a", half.memberEpoch(), half.assignment());
-        assertThat(outcome(commit("a", half.memberEpoch(), moving, 8, false)).refusal())
+        assertThat(outcome(commit("a", half.memberEpoch(), moving, 8, false)).error())
                 .isPresent();
         // Member b owns the partition now, but did not in that epoch.
-        assertThat(outcome(commit("b", b.memberEpoch(), moving, 8, false)).refusal())
+        assertThat(outcome(commit("b", b.memberEpoch(), moving, 8, false)).error())
                 .isPresent();
         long now = assigned(heartbeat("b", b.memberEpoch(), List.of())).memberEpoch();
         assertThat(outcome(commit("b", now, moving, 8, false)).offset()).contains(8L);
@@ -226,7 +226,7 @@ class GroupStateMachineTest {
         assertThat(outcome(commit("", 0, 0, 3, true)).offset()).contains(3L);
         GroupReply.Offsets offsets = (GroupReply.Offsets) handle(new GroupCommand.FetchOffsets(G, "", 0));
         assertThat(offsets.offsets()).containsExactly(new GroupReply.OffsetEntry(p(0), new OffsetAndMetadata(3, "x")));
-        assertThat(offsets.names()).containsEntry(7L, "t");
+        assertThat(offsets.topicNames()).containsEntry(7L, "t");
     }
 
     @Test
@@ -405,7 +405,7 @@ class GroupStateMachineTest {
         machine.topicsChanged(topics, now).records().forEach(committed::apply);
         GroupReply.Assigned more = assigned(heartbeat("a", a.memberEpoch(), a.assignment()));
         assertThat(more.assignment()).hasSize(5).contains(new PartitionKey(12, 0));
-        assertThat(more.names()).containsEntry(12L, "newer");
+        assertThat(more.topicNames()).containsEntry(12L, "newer");
 
         topics = new TopicsSnapshot(List.of(new TopicsSnapshot.Topic("newer", 12, List.of(Set.of()))), 15);
         machine.topicsChanged(topics, now).records().forEach(committed::apply);
@@ -445,7 +445,7 @@ class GroupStateMachineTest {
                         .group(G)
                         .flatMap(group -> group.member("a"))
                         .orElseThrow()
-                        .membership())
+                        .settings())
                 .isEqualTo(of("t"));
     }
 }

@@ -8,11 +8,11 @@ enum InjectedBug {
     /** Partitions are reassigned without waiting for their revocation. */
     DOES_NOT_WAIT_FOR_OWNERS,
     /** The coordinator responds before its decision is committed. */
-    ANSWERS_BEFORE_COMMIT,
+    RESPONDS_BEFORE_COMMIT,
     /** A new coordinator expires the members that have not contacted it yet. */
     FORGETS_SESSIONS,
     /** A stale offset commit is applied. */
-    LETS_OFFSETS_GO_BACK,
+    APPLIES_STALE_COMMITS,
     /** A deposed coordinator's decision is written after its successor has loaded the log. */
     WRITES_WHEN_DEPOSED,
     /** A new coordinator starts serving before it has loaded all committed records. */

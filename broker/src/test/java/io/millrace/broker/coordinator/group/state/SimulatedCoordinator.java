@@ -64,7 +64,7 @@ final class SimulatedCoordinator {
 
     private void decide(GroupStateMachine.Decision decision, Consumer<GroupReply> replyTo) {
         Runnable respond = () -> replyTo.accept(decision.reply());
-        if (bug == InjectedBug.ANSWERS_BEFORE_COMMIT) {
+        if (bug == InjectedBug.RESPONDS_BEFORE_COMMIT) {
             respond.run();
             pending.add(new PendingDecision(decision.records(), () -> {}));
         } else if (decision.records().isEmpty() && pending.isEmpty()) {
@@ -83,9 +83,9 @@ final class SimulatedCoordinator {
                     h.group(),
                     h.memberId(),
                     bug == InjectedBug.IGNORES_EPOCHS ? member.get().epoch() : h.epoch(),
-                    h.membership(),
+                    h.settings(),
                     bug == InjectedBug.DOES_NOT_WAIT_FOR_OWNERS ? Set.of() : h.owned());
-        } else if (command instanceof GroupCommand.Commit c && bug == InjectedBug.LETS_OFFSETS_GO_BACK) {
+        } else if (command instanceof GroupCommand.Commit c && bug == InjectedBug.APPLIES_STALE_COMMITS) {
             return new GroupCommand.Commit(c.group(), c.memberId(), c.epoch(), c.offsets(), true);
         }
         return command;

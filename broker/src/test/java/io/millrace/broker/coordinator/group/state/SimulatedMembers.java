@@ -363,8 +363,8 @@ final class SimulatedMembers {
                     heartbeat();
                 }
             } else if (reply instanceof GroupReply.Rejected refused && number == lastHeartbeat) {
-                if (refused.failure() instanceof ApiError.UnknownMember
-                        || refused.failure() instanceof ApiError.FencedMemberEpoch) {
+                if (refused.error() instanceof ApiError.UnknownMember
+                        || refused.error() instanceof ApiError.FencedMemberEpoch) {
                     join();
                 }
             }

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param configurations null in journals written before this field existed
  */
 @SerialName("raft.hard-state")
-public record TermAndVote(
+public record PersistedHardState(
         long term,
         @Nullable Integer vote,
         long incarnation,
@@ -33,16 +33,16 @@ public record TermAndVote(
     /** A configuration and the position of its log entry. */
     record StoredConfiguration(long index, long term, List<StoredMember> members) {}
 
-    /** @param standing the name of a {@link MemberType} constant */
-    record StoredMember(int broker, String standing, long incarnation) {}
+    /** @param type the name of a {@link MemberType} constant */
+    record StoredMember(int broker, String type, long incarnation) {}
 
-    static TermAndVote of(HardState state) {
-        return new TermAndVote(
+    static PersistedHardState of(HardState state) {
+        return new PersistedHardState(
                 state.term(),
                 state.vote().map(NodeId::value).orElse(null),
                 state.incarnation(),
                 state.recovering(),
-                state.configurations().stream().map(TermAndVote::toStored).toList());
+                state.configurations().stream().map(PersistedHardState::toStored).toList());
     }
 
     private static StoredConfiguration toStored(Configuration configuration) {
@@ -65,7 +65,7 @@ public record TermAndVote(
                 configurations == null
                         ? List.of()
                         : configurations.stream()
-                                .map(TermAndVote::toConfiguration)
+                                .map(PersistedHardState::toConfiguration)
                                 .toList());
     }
 
@@ -74,7 +74,7 @@ public record TermAndVote(
         for (StoredMember member : stored.members()) {
             members.put(
                     new NodeId(member.broker()),
-                    new Membership.Member(MemberType.valueOf(member.standing()), member.incarnation()));
+                    new Membership.Member(MemberType.valueOf(member.type()), member.incarnation()));
         }
         return new Configuration(new LogPosition(stored.index(), stored.term()), new Membership(members));
     }

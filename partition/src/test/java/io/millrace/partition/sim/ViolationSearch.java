@@ -5,17 +5,17 @@ import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /** Searches for a seed that exposes a bug. */
-public final class BugHunt {
-    private BugHunt() {}
+public final class ViolationSearch {
+    private ViolationSearch() {}
 
     /**
      * Searches for a bug in the classes of this class's loader. Returns {@code PROPERTY in seed N}, or null if no seed
      * finds one.
      *
-     * @param likely see {@link #seeds}
+     * @param likelySeed see {@link #seeds}
      */
-    public static @Nullable String hunt(long likely, long seeds, long steps) {
-        for (long seed : seeds(likely, seeds)) {
+    public static @Nullable String findViolation(long likelySeed, long seeds, long steps) {
+        for (long seed : seeds(likelySeed, seeds)) {
             Property found = violatedProperty(ShellBehavior.CORRECT, Set.of(), seed, steps);
             if (found != null) {
                 return found + " in seed " + seed;
@@ -28,8 +28,8 @@ public final class BugHunt {
      * Returns the seeds from 1 to {@code count}, starting with the one that last exposed a rare bug. This only saves
      * time. If that seed no longer exposes the bug after a change to the simulator, all others are tried.
      */
-    static long[] seeds(long likely, long count) {
-        return LongStream.concat(LongStream.of(likely), LongStream.rangeClosed(1, count))
+    static long[] seeds(long likelySeed, long count) {
+        return LongStream.concat(LongStream.of(likelySeed), LongStream.rangeClosed(1, count))
                 .filter(seed -> seed <= count)
                 .distinct()
                 .toArray();

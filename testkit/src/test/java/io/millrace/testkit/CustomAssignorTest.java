@@ -21,28 +21,28 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests a custom assignor that a user has put on the brokers' class path. */
 @Timeout(120)
-public class OwnAssignorTest {
+public class CustomAssignorTest {
     private static final int PARTITIONS = 4;
 
     /**
      * An assignor that gives all partitions to the member with the alphabetically first rack, which no built-in
      * assignor does.
      */
-    public static final class ToTheRack implements Assignor {
+    public static final class FirstRackAssignor implements Assignor {
         @Override
         public String name() {
             return "first-rack";
         }
 
         @Override
-        public Map<String, Set<PartitionKey>> assign(AssignmentSpec sharing) {
+        public Map<String, Set<PartitionKey>> assign(AssignmentSpec spec) {
             AssignmentSpec.Member first =
-                    Collections.min(sharing.members(), Comparator.comparing(AssignmentSpec.Member::rack));
-            return sharing.members().stream()
+                    Collections.min(spec.members(), Comparator.comparing(AssignmentSpec.Member::rack));
+            return spec.members().stream()
                     .collect(Collectors.toMap(
                             AssignmentSpec.Member::id,
                             member ->
-                                    member.equals(first) ? sharing.partitions().keySet() : Set.of()));
+                                    member.equals(first) ? spec.partitions().keySet() : Set.of()));
         }
     }
 

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.millrace.partition.raft.membership.Membership;
 import org.junit.jupiter.api.Test;
 
-class TermAndVoteTest {
+class PersistedHardStateTest {
 
     /** The journal stores these enum constants by name, so renaming one changes the disk format. */
     @Test
