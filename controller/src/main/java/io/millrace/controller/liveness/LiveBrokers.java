@@ -14,7 +14,8 @@ import java.util.TreeSet;
  *
  * @param members the members' addresses, including their uid, by broker id. There is normally one per id, but two
  *     brokers may be misconfigured with the same id.
- * @param fullDisks the brokers that reject records because their disks are full; they get new replicas only as a last resort
+ * @param fullDisks the brokers that reject records because their disks are full; they get new replicas only as a last
+ *     resort
  */
 public record LiveBrokers(NavigableMap<Integer, NavigableSet<String>> members, NavigableSet<Integer> fullDisks) {
     public static final LiveBrokers NONE = new LiveBrokers(new TreeMap<>());

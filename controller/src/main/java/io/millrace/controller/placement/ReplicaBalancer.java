@@ -36,7 +36,7 @@ import java.util.TreeMap;
  * (see {@link PreferredLeaders}). That only reorders replicas and copies no data.
  */
 public final class ReplicaBalancer {
-    /** A rebalance is recommended if it can help and a broker's load differs from the mean by more than this fraction. */
+    /** A rebalance is recommended if it helps and a broker's load differs from the mean by more than this share. */
     private static final double THRESHOLD = 0.25;
 
     /** The source's load must exceed the target's resulting load by this fraction of the mean replica weight. */

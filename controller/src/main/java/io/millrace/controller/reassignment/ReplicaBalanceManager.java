@@ -83,7 +83,7 @@ public final class ReplicaBalanceManager {
                 : toReply(plan, metadata, metadata.rebalancing());
     }
 
-    /** @param mode {@code BEGIN} or {@code STOP} */
+    /** @param mode {@code START} or {@code STOP} */
     public ControllerResult decide(
             ControllerCommand.RebalanceReplicas.Mode mode,
             ClusterMetadata metadata,

@@ -5,8 +5,8 @@ import io.millrace.partition.raft.model.Payload;
 import java.nio.ByteBuffer;
 
 /**
- * The payload of an {@link EntryType#TRUNCATE_PREFIX} entry: a decision to truncate the log prefix up to an index. The leader
- * decides by its own clock, and each replica deletes the whole segments up to that index.
+ * The payload of an {@link EntryType#TRUNCATE_PREFIX} entry: a decision to truncate the log prefix up to an index. The
+ * leader decides by its own clock, and each replica deletes the whole segments up to that index.
  *
  * <pre>
  * version   int8    1

@@ -74,13 +74,13 @@ class GroupStateMachineTest {
         return handle(new GroupCommand.Heartbeat(G, member, epoch, Optional.empty(), new TreeSet<>(owned)));
     }
 
-    private GroupReply commit(String member, long epoch, int partition, long offset, boolean allowBack) {
+    private GroupReply commit(String member, long epoch, int partition, long offset, boolean allowRewind) {
         return handle(new GroupCommand.Commit(
                 G,
                 member,
                 epoch,
                 List.of(new GroupCommand.PartitionOffset(p(partition), "t", new OffsetAndMetadata(offset, "x"))),
-                allowBack));
+                allowRewind));
     }
 
     private static GroupReply.Assigned assigned(GroupReply reply) {
