@@ -40,17 +40,17 @@ final class ReplyFormatter {
         } else if (reply instanceof ControllerReply.NoSuchRequest) {
             return "no such request is pending";
         }
-        return "refused: " + rejectionReason(reply);
+        return "rejected: " + rejectionReason(reply);
     }
 
     private static String rejectionReason(ControllerReply reply) {
-        if (reply instanceof ControllerReply.Refused r) {
+        if (reply instanceof ControllerReply.Rejected r) {
             return r.problem();
-        } else if (reply instanceof ControllerReply.VoterChangeRefused r) {
+        } else if (reply instanceof ControllerReply.VoterChangeRejected r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {
             return "cannot transfer leadership of " + r.topic() + "-" + r.partition() + " to broker " + r.brokerId()
-                    + ": " + r.why().text();
+                    + ": " + r.reason().text();
         } else if (reply instanceof ControllerReply.InvalidTopicName r) {
             return "the name '" + r.name() + "' " + r.problem();
         } else if (reply instanceof ControllerReply.InvalidPartitions r) {
@@ -67,7 +67,7 @@ final class ReplyFormatter {
         } else if (reply instanceof ControllerReply.InvalidRequest r) {
             return r.problem();
         } else if (reply instanceof ControllerReply.TopicExists r) {
-            return "topic " + r.name() + " exists";
+            return "topic " + r.name() + " already exists";
         } else if (reply instanceof ControllerReply.UnknownTopic r) {
             return "unknown topic " + r.name();
         } else if (reply instanceof ControllerReply.UnknownPartition r) {
@@ -78,7 +78,7 @@ final class ReplyFormatter {
         } else if (reply instanceof ControllerReply.WrongCluster r) {
             return "this is cluster " + r.expected() + ", not " + r.actual();
         } else if (reply instanceof ControllerReply.BrokerIdTaken r) {
-            return "broker id " + r.brokerId() + " is in use at " + r.by();
+            return "broker id " + r.brokerId() + " is in use at " + r.address();
         }
         throw new IllegalStateException("Unhandled reply: " + reply);
     }

@@ -114,8 +114,8 @@ public final class LeaderBalanceManager {
         LeaderBalancer.Plan plan = plan(metadata, live, settings.get());
         history = plan.history();
         status = plan.blockedReason().isPresent()
-                ? "waits: " + plan.blockedReason().get()
-                : (plan.moves().isEmpty() ? "balanced" : "moves " + plan.moves().size() + " leaders")
+                ? "blocked: " + plan.blockedReason().get()
+                : (plan.moves().isEmpty() ? "balanced" : "transferring " + plan.moves().size() + " leaders")
                         + describeFullDisks(balancerInput(metadata, live));
         enqueue(metadata, plan.moves());
     }
@@ -192,7 +192,7 @@ public final class LeaderBalanceManager {
         for (LoadReport report : reports.values()) {
             boolean isLeader = report.load().topics().stream()
                     .filter(load -> load.topicId() == topic.id())
-                    .flatMap(load -> load.led().stream())
+                    .flatMap(load -> load.partitions().stream())
                     .anyMatch(load -> load.partition() == partition);
             if (isLeader && topic.replicas(partition).contains(report.load().brokerId())) {
                 found = report.load().brokerId();

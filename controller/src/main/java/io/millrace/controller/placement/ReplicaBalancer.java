@@ -36,7 +36,7 @@ import java.util.TreeMap;
  * (see {@link PreferredLeaders}). That only reorders replicas and copies no data.
  */
 public final class ReplicaBalancer {
-    /** A rebalance is advised if it can help and a broker's load differs from the mean by more than this fraction. */
+    /** A rebalance is recommended if it helps and a broker's load differs from the mean by more than this share. */
     private static final double THRESHOLD = 0.25;
 
     /** The source's load must exceed the target's resulting load by this fraction of the mean replica weight. */
@@ -48,9 +48,9 @@ public final class ReplicaBalancer {
      * @param preferred the number of partitions for which it is the preferred leader
      * @param bytesInPerSecond the write rate of its replicas, as reported by their leaders
      * @param sizeBytes the size of its replicas, as reported by their leaders
-     * @param carried its weighted load per unit of capacity, relative to a mean of 1
+     * @param relativeLoad its weighted load per unit of capacity, relative to a mean of 1
      */
-    public record Share(int replicas, int preferred, long bytesInPerSecond, long sizeBytes, double carried) {}
+    public record Share(int replicas, int preferred, long bytesInPerSecond, long sizeBytes, double relativeLoad) {}
 
     /**
      * A rebalancing plan.
@@ -58,14 +58,14 @@ public final class ReplicaBalancer {
      * @param moves the reassignments in execution order; empty if the cluster is balanced or rebalancing is blocked
      * @param blockedReason why no reassignments are allowed; empty if they are
      * @param before the share of each broker that may host replicas
-     * @param advised whether the imbalance or a rack violation justifies an automatic rebalance
+     * @param recommended whether the imbalance or a rack violation justifies an automatic rebalance
      */
     public record Plan(
             List<PlannedReassignment> moves,
             Optional<String> blockedReason,
             NavigableMap<Integer, Share> before,
             NavigableMap<Integer, Share> after,
-            boolean advised) {
+            boolean recommended) {
         public Plan {
             moves = List.copyOf(moves);
         }
@@ -85,7 +85,7 @@ public final class ReplicaBalancer {
         /** The broker's partitions that may be reassigned. */
         final List<Partition> movable = new ArrayList<>();
 
-        double carried;
+        double load;
         int replicas;
         int preferred;
         long bytesInPerSecond;
@@ -102,11 +102,11 @@ public final class ReplicaBalancer {
         }
 
         double relativeLoad() {
-            return carried / capacity;
+            return load / capacity;
         }
 
         double relativeLoadWith(double weight) {
-            return (carried + weight) / capacity;
+            return (load + weight) / capacity;
         }
 
         double preferredWith(int more) {
@@ -162,10 +162,10 @@ public final class ReplicaBalancer {
         NavigableMap<Integer, Share> before = planner.shares();
         Optional<String> blockedReason = planner.blockedReason(alive);
         List<PlannedReassignment> moves = blockedReason.isPresent() ? List.of() : planner.moves(movesMax);
-        boolean advised = !moves.isEmpty()
+        boolean recommended = !moves.isEmpty()
                 && (planner.anyRackViolation
-                        || before.values().stream().anyMatch(share -> Math.abs(share.carried() - 1) > THRESHOLD));
-        return new Plan(moves, blockedReason, before, planner.shares(), advised);
+                        || before.values().stream().anyMatch(share -> Math.abs(share.relativeLoad() - 1) > THRESHOLD));
+        return new Plan(moves, blockedReason, before, planner.shares(), recommended);
     }
 
     /** Returns the share of every registered broker, including draining ones. */
@@ -371,7 +371,7 @@ public final class ReplicaBalancer {
     }
 
     private void account(BrokerUsage usage, Partition partition, boolean isPreferredLeader, int sign) {
-        usage.carried += sign * partition.weight();
+        usage.load += sign * partition.weight();
         usage.replicas += sign;
         usage.preferred += isPreferredLeader ? sign : 0;
         usage.bytesInPerSecond += sign * weights.bytesInPerSecond(partition.id());
@@ -379,13 +379,13 @@ public final class ReplicaBalancer {
     }
 
     private double relative(BrokerUsage usage) {
-        double carried = 0;
+        double totalLoad = 0;
         double capacity = 0;
         for (BrokerUsage each : usageByBroker.values()) {
-            carried += each.carried;
+            totalLoad += each.load;
             capacity += each.capacity;
         }
-        return carried == 0 ? 1 : usage.relativeLoad() / (carried / capacity);
+        return totalLoad == 0 ? 1 : usage.relativeLoad() / (totalLoad / capacity);
     }
 
     private NavigableMap<Integer, Share> shares() {

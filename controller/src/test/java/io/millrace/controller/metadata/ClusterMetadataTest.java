@@ -315,7 +315,7 @@ class ClusterMetadataTest {
         assertThat(orders(applied.next()).target(0)).isEmpty();
     }
 
-    static Stream<MetadataCommand> senselessMoves() {
+    static Stream<MetadataCommand> invalidReassignments() {
         return Stream.of(
                 reassign(1, 2, 1),
                 reassign(1, -1, 1),
@@ -329,7 +329,7 @@ class ClusterMetadataTest {
     }
 
     @ParameterizedTest
-    @MethodSource("senselessMoves")
+    @MethodSource("invalidReassignments")
     void invalidReassignmentOrBrokerChangeIsRejected(MetadataCommand command) {
         ClusterMetadata metadata = clusterWithOrders();
 
@@ -378,7 +378,7 @@ class ClusterMetadataTest {
         assertThat(metadata.brokerSettings()).isEqualTo(DynamicSettings.NONE);
     }
 
-    static Stream<MetadataCommand> senselessCommands() {
+    static Stream<MetadataCommand> invalidCommands() {
         BrokerRegistration good = broker(4);
         Endpoint nowhere = new Endpoint(" ", 9092);
         Endpoint noPort = new Endpoint("host", 0);
@@ -406,7 +406,7 @@ class ClusterMetadataTest {
     }
 
     @ParameterizedTest
-    @MethodSource("senselessCommands")
+    @MethodSource("invalidCommands")
     void invalidCommandIsRejectedByTheStateMachine(MetadataCommand command) {
         ClusterMetadata metadata = cluster(1, 2, 3);
 
