@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- An application of its own, which takes nothing from Millrace's build but the artifacts: copy it to begin with. -->
+<!-- A standalone application that uses only Millrace's artifacts. Copy it to start your own project. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
@@ -33,7 +33,7 @@
       <version>5.14.4</version>
       <scope>test</scope>
     </dependency>
-    <!-- What is logged is thrown away here. Yours goes where your application's does. -->
+    <!-- Discards log output. Replace it with your application's logging backend. -->
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-nop</artifactId>
@@ -44,7 +44,7 @@
 
   <build>
     <plugins>
-      <!-- Those that Maven 3.8 takes by itself know neither Java 17 nor JUnit 5. -->
+      <!-- Maven 3.8's default plugin versions support neither Java 17 nor JUnit 5. -->
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>

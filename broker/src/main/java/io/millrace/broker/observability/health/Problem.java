@@ -15,7 +15,7 @@ public enum Problem {
                     + " leader. After a failure, an election takes a few seconds. A replica that reports"
                     + " REBUILDING_REPLICA has lost its disk and cannot vote, so the others must form a majority"
                     + " without it. With two replicas that is impossible, and the partition cannot be recovered"
-                    + " yet (see the operations guide on lost disks)."),
+                    + " yet (see docs/guides/recovery.md)."),
     NO_CONTROLLER(
             Severity.CRITICAL,
             "Start the metadata voters (millrace cluster voters list). Until a majority of them runs,"
@@ -43,8 +43,8 @@ public enum Problem {
             Severity.WARNING,
             "No action is needed if the partition has a leader: the replica catches up from the leader and"
                     + " then becomes a voter again. To elect a leader, the other running replicas must be a"
-                    + " majority of all replicas. Two of three are, but one of two is not (see the operations"
-                    + " guide on lost disks)."),
+                    + " majority of all replicas. Two of three are, but one of two is not (see"
+                    + " docs/guides/recovery.md)."),
     RECOVERING_REPLICA(
             Severity.WARNING,
             "No action is needed if the broker has just started and is reading its logs. If this persists,"
@@ -59,7 +59,7 @@ public enum Problem {
             Severity.WARNING,
             "Restart the broker with its data directory. If that is lost, start it with an empty one;"
                     + " partitions with three or more replicas are then restored from the other replicas. If any"
-                    + " have fewer, first read the operations guide on lost disks."),
+                    + " have fewer, first read docs/guides/recovery.md."),
     DISK_LOW(
             Severity.WARNING,
             "Less than twice millrace.disk-reserve is free. Enlarge the disk, or reduce the retention of topics."),
