@@ -80,10 +80,10 @@
     <test.compiler>-XX:TieredStopAtLevel=1 -XX:ReservedCodeCacheSize=240m</test.compiler>
     <!-- The fast tier. The profile "full" overrides these. -->
     <test.excludedTags>slow</test.excludedTags>
-    <millrace.sim.seeds>50</millrace.sim.seeds>
-    <millrace.sim.cluster.seeds>10</millrace.sim.cluster.seeds>
-    <millrace.groups.seeds>40</millrace.groups.seeds>
-    <millrace.groups.raft.seeds>8</millrace.groups.raft.seeds>
+    <sim.seeds>50</sim.seeds>
+    <sim.cluster.seeds>10</sim.cluster.seeds>
+    <sim.groups.seeds>40</sim.groups.seeds>
+    <sim.groups.raft.seeds>8</sim.groups.raft.seeds>
   </properties>
 
   <dependencyManagement>
@@ -646,10 +646,10 @@
           <argLine>@{argLine} -Xmx${test.heap} -XX:+UseParallelGC ${test.compiler} --enable-native-access=ALL-UNNAMED -Dsun.misc.unsafe.memory.access=allow -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 "-Djava.io.tmpdir=${project.build.directory}/tmp"</argLine>
           <excludedGroups>${test.excludedTags}</excludedGroups>
           <systemPropertyVariables>
-            <millrace.sim.seeds>${millrace.sim.seeds}</millrace.sim.seeds>
-            <millrace.sim.cluster.seeds>${millrace.sim.cluster.seeds}</millrace.sim.cluster.seeds>
-            <millrace.groups.seeds>${millrace.groups.seeds}</millrace.groups.seeds>
-            <millrace.groups.raft.seeds>${millrace.groups.raft.seeds}</millrace.groups.raft.seeds>
+            <sim.seeds>${sim.seeds}</sim.seeds>
+            <sim.cluster.seeds>${sim.cluster.seeds}</sim.cluster.seeds>
+            <sim.groups.seeds>${sim.groups.seeds}</sim.groups.seeds>
+            <sim.groups.raft.seeds>${sim.groups.raft.seeds}</sim.groups.raft.seeds>
           </systemPropertyVariables>
           <forkCount>${test.processes}</forkCount>
           <trimStackTrace>false</trimStackTrace>
@@ -672,10 +672,10 @@
       <id>full</id>
       <properties>
         <test.excludedTags/>
-        <millrace.sim.seeds>1000</millrace.sim.seeds>
-        <millrace.sim.cluster.seeds>100</millrace.sim.cluster.seeds>
-        <millrace.groups.seeds>200</millrace.groups.seeds>
-        <millrace.groups.raft.seeds>40</millrace.groups.raft.seeds>
+        <sim.seeds>1000</sim.seeds>
+        <sim.cluster.seeds>100</sim.cluster.seeds>
+        <sim.groups.seeds>200</sim.groups.seeds>
+        <sim.groups.raft.seeds>40</sim.groups.raft.seeds>
       </properties>
     </profile>
     <profile>

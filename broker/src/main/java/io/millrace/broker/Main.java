@@ -110,7 +110,8 @@ public final class Main implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Map<String, String> allOverrides = new LinkedHashMap<>(SettingsLoader.ofSystemProperties(System.getProperties()));
+        Map<String, String> allOverrides =
+                new LinkedHashMap<>(SettingsLoader.ofSystemProperties(System.getProperties()));
         allOverrides.putAll(overrides);
         BrokerSettings settings = SettingsLoader.load(Optional.ofNullable(file), System.getenv(), allOverrides);
         if (checkOnly) {

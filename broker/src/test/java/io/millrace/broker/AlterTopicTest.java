@@ -158,8 +158,7 @@ class AlterTopicTest extends SingleBrokerTestBase {
         assertThat(failure(() -> admin.alterTopic(of(topic).setPartitions(1).build()))
                         .reason())
                 .isEqualTo(ErrorReason.INVALID_REQUEST);
-        assertThat(failure(() -> admin.alterTopic(of("no-such-topic").build()))
-                        .reason())
+        assertThat(failure(() -> admin.alterTopic(of("no-such-topic").build())).reason())
                 .isEqualTo(ErrorReason.UNKNOWN_TOPIC);
         GrpcError internal =
                 failure(() -> admin.alterTopic(of("__groups").setPartitions(9).build()));

@@ -65,7 +65,7 @@ class ReassignmentApiTest extends SingleBrokerTestBase {
         GrpcError drain = failure(() -> admin.drainBroker(
                 DrainBrokerRequest.newBuilder().setBrokerId(self()).build()));
         assertThat(drain.reason()).isEqualTo(ErrorReason.REASSIGNMENT_REFUSED);
-        assertThat(drain.data().get("problem")).contains("cannot be drained", "no other broker");
+        assertThat(drain.data().get("problem")).contains("cannot be drained", "no broker can replace");
         assertThat(failure(() -> admin.unregisterBroker(UnregisterBrokerRequest.newBuilder()
                                 .setBrokerId(self())
                                 .build()))

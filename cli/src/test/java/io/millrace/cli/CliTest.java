@@ -313,7 +313,8 @@ class CliTest {
 
     @Test
     void completionScriptCompletesSubcommands(@TempDir Path directory) throws Exception {
-        Path script = Files.writeString(directory.resolve("completion"), run("completion").out());
+        Path script = Files.writeString(
+                directory.resolve("completion"), run("completion").out());
         String complete = "source \"$0\"; COMP_WORDS=(millrace topic cr); COMP_CWORD=2; COMP_LINE='millrace topic cr';"
                 + " _complete_millrace; echo \"${COMPREPLY[@]}\"";
         Process bash = new ProcessBuilder("bash", "-c", complete, script.toString()).start();

@@ -105,7 +105,7 @@ class StartupFailureTest {
 
         assertThat(failed.exitCode()).isEqualTo(INVALID_CONFIGURATION);
         assertThat(failed.output())
-                .contains("5 mistakes", "broker-id", "clinet", "segment-size", "deduplication", "http.port");
+                .contains("5 errors", "broker-id", "clinet", "segment-size", "deduplication", "http.port");
     }
 
     private static Exit startAndAwaitExit(String name, Path config, List<String> overrides) throws Exception {

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Test;
 
 /**
- * Simulates controllers, the metadata group and partitions on failing brokers. Set {@code millrace.sim.cluster.seeds}
+ * Simulates controllers, the metadata group and partitions on failing brokers. Set {@code sim.cluster.seeds}
  * for a longer run.
  */
 class ClusterSimulationTest {
-    private static final long FIRST = Long.getLong("millrace.sim.cluster.from", 1);
-    private static final long SEEDS = Long.getLong("millrace.sim.cluster.seeds", 100);
+    private static final long FIRST = Long.getLong("sim.cluster.from", 1);
+    private static final long SEEDS = Long.getLong("sim.cluster.seeds", 100);
 
     @Test
     void noDataIsLostAndTheClusterConverges() {

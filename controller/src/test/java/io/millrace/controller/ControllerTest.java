@@ -502,7 +502,8 @@ class ControllerTest {
         activateWithOrders();
         drain(2);
         commit(nextProposal());
-        assertThat(replies.expectMessageClass(ControllerReply.ReassignmentsPlanned.class).moves())
+        assertThat(replies.expectMessageClass(ControllerReply.ReassignmentsPlanned.class)
+                        .moves())
                 .hasSize(3);
 
         MetadataReplica.Propose first = nextProposal();

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.FieldSource;
  */
 @Tag("slow")
 class MutatedClusterTest {
-    private static final long SEEDS = Long.getLong("millrace.sim.cluster.bugs.seeds", 100);
+    private static final long SEEDS = Long.getLong("sim.cluster.bugs.seeds", 100);
 
     private static final String CLUSTER = "io.millrace.controller.metadata.ClusterMetadata";
     private static final String TOPIC = "io.millrace.controller.metadata.TopicMetadata";

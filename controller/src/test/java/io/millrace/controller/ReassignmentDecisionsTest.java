@@ -89,7 +89,8 @@ class ReassignmentDecisionsTest {
                 .isEqualTo(new MetadataCommand.ReassignPartitions(
                         1,
                         List.of(new PartitionTarget("orders", 6, 0, List.of(1, 2, 4), ReassignmentCause.REQUESTED))));
-        ControllerReply.ReassignmentsPlanned plan = (ControllerReply.ReassignmentsPlanned) submit.plan().orElseThrow();
+        ControllerReply.ReassignmentsPlanned plan =
+                (ControllerReply.ReassignmentsPlanned) submit.plan().orElseThrow();
         assertThat(plan.moves()).hasSize(1);
         assertThat(plan.before().values())
                 .extracting(ReplicaBalancer.Share::replicas)

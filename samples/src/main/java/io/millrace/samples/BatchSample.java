@@ -34,10 +34,13 @@ public final class BatchSample {
         }
 
         try (Producer producer = client.newProducer()) {
-            Sample.require(sendAndReport(producer, records, BatchMode.PARTIAL) == RECORDS - 1, "PARTIAL writes valid records");
-            Sample.require(sendAndReport(producer, records, BatchMode.ATOMIC) == 0, "ATOMIC writes all records or none");
+            Sample.require(
+                    sendAndReport(producer, records, BatchMode.PARTIAL) == RECORDS - 1, "PARTIAL writes valid records");
+            Sample.require(
+                    sendAndReport(producer, records, BatchMode.ATOMIC) == 0, "ATOMIC writes all records or none");
             records.remove(OVERSIZED_INDEX);
-            Sample.require(sendAndReport(producer, records, BatchMode.ATOMIC) == RECORDS - 1, "a valid batch is written");
+            Sample.require(
+                    sendAndReport(producer, records, BatchMode.ATOMIC) == RECORDS - 1, "a valid batch is written");
         }
         Sample.require(
                 Sample.endOffset(client, TOPIC, 0) == startOffset + 2 * (RECORDS - 1),

@@ -64,7 +64,8 @@ public final class ManualCommitSample {
             System.out.println("committed: " + committed.join());
             consumer.commitSync(); // the blocking variant; committing the same offsets again is harmless
             Sample.require(
-                    consumer.committed(Set.of(PARTITION)).equals(Map.of(PARTITION, new OffsetAndMetadata(resumeOffset + 6))),
+                    consumer.committed(Set.of(PARTITION))
+                            .equals(Map.of(PARTITION, new OffsetAndMetadata(resumeOffset + 6))),
                     "all records are committed");
 
             // Metadata is stored with the offset, for example to find the application's matching checkpoint.

@@ -23,8 +23,8 @@ public final class PartitionersSample {
     private static void run(MillraceClient client) {
         Sample.createTopic(client, TOPIC, PARTITIONS);
         try (Producer producer = client.newProducer()) {
-            int explicit =
-                    producer.sendSync(recordWithoutKey("anything").withPartition(3)).partition();
+            int explicit = producer.sendSync(recordWithoutKey("anything").withPartition(3))
+                    .partition();
             System.out.println("explicit partition: " + explicit);
             Sample.require(explicit == 3, "a record goes to its explicit partition");
 
@@ -38,7 +38,8 @@ public final class PartitionersSample {
             // Records without a key go to one partition until they fill a batch, and then to the next.
             Set<Integer> used = new TreeSet<>();
             for (int i = 0; i < PARTITIONS; i++) {
-                used.add(producer.sendSync(recordWithoutKey("x".repeat(600_000))).partition());
+                used.add(
+                        producer.sendSync(recordWithoutKey("x".repeat(600_000))).partition());
             }
             System.out.println("without a key: " + used);
             Sample.require(used.size() == PARTITIONS, "records without a key are spread across all partitions");

@@ -254,7 +254,8 @@ public final class EmbeddedCluster implements AutoCloseable {
                         e);
             }
             if (ended.isDone()) {
-                throw new IllegalStateException("broker " + entry.getKey() + " stopped during startup: " + reasonOf(ended));
+                throw new IllegalStateException(
+                        "broker " + entry.getKey() + " stopped during startup: " + reasonOf(ended));
             }
         }
     }

@@ -44,7 +44,8 @@ class CliReferenceTest {
         return Stream.concat(
                 Stream.of(command),
                 command.getSubcommands().values().stream()
-                        .filter(subcommand -> !subcommand.getCommandSpec().usageMessage().hidden())
+                        .filter(subcommand ->
+                                !subcommand.getCommandSpec().usageMessage().hidden())
                         .flatMap(CliReferenceTest::withSubcommands));
     }
 
@@ -54,7 +55,9 @@ class CliReferenceTest {
         int start = script.indexOf("Usage: millrace quickstart");
         return script.substring(start, script.indexOf("\nEOF", start))
                 .replace("$BROKERS_MAX", script.replaceFirst("(?s).*?\nBROKERS_MAX=([0-9]+).*", "$1"))
-                .replace("$STATE_DIR/data", "data/ in a checkout,\n" + " ".repeat(25) + "otherwise ~/.local/state/millrace/data")
+                .replace(
+                        "$STATE_DIR/data",
+                        "data/ in a checkout,\n" + " ".repeat(25) + "otherwise ~/.local/state/millrace/data")
                 .replace("\\$", "$");
     }
 }

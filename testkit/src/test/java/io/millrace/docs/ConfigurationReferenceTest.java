@@ -39,9 +39,10 @@ class ConfigurationReferenceTest {
                 .toList());
         assertThat(keys)
                 .as("the settings that were found; write each one on a single line")
-                .containsExactlyInAnyOrderElementsOf(ConfigFactory.parseString(conf).getConfig("millrace").entrySet().stream()
-                        .map(Map.Entry::getKey)
-                        .toList());
+                .containsExactlyInAnyOrderElementsOf(
+                        ConfigFactory.parseString(conf).getConfig("millrace").entrySet().stream()
+                                .map(Map.Entry::getKey)
+                                .toList());
 
         StringBuilder page = new StringBuilder("# Broker configuration\n\n")
                 .append(ReferencePage.markdown(conf.substring(0, start).replaceAll("(?m)^# ?", "")))

@@ -46,7 +46,8 @@ final class ReferencePage {
             Files.writeString(page, expected);
         }
         assertThat(Files.exists(page) ? Files.readString(page) : "")
-                .withFailMessage("docs/reference/%s does not match %s. Regenerate it:%n%s", name, source, UPDATE_COMMAND)
+                .withFailMessage(
+                        "docs/reference/%s does not match %s. Regenerate it:%n%s", name, source, UPDATE_COMMAND)
                 .isEqualTo(expected);
     }
 

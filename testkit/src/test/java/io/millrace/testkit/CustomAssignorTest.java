@@ -41,8 +41,7 @@ public class CustomAssignorTest {
             return spec.members().stream()
                     .collect(Collectors.toMap(
                             AssignmentSpec.Member::id,
-                            member ->
-                                    member.equals(first) ? spec.partitions().keySet() : Set.of()));
+                            member -> member.equals(first) ? spec.partitions().keySet() : Set.of()));
         }
     }
 

@@ -238,7 +238,8 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
         } else if (reply instanceof PartitionReply.NotEnoughReplicas notEnough) {
             fail(
                     request,
-                    new ApiError.NotEnoughReplicas(target.topic(), target.partition(), notEnough.inSync(), notEnough.required()));
+                    new ApiError.NotEnoughReplicas(
+                            target.topic(), target.partition(), notEnough.inSync(), notEnough.required()));
         } else if (reply instanceof PartitionReply.SequenceRejected refused) {
             fail(request, toApiError(refused, target));
         } else if (reply instanceof PartitionReply.OffsetOutOfRange range
@@ -360,7 +361,11 @@ public final class RequestRouter extends AbstractBehavior<RequestRouter.Command>
                     target.topic(), target.partition(), producerId, batch.epoch(), fenced.currentEpoch());
         } else if (refused.verdict() instanceof SequenceVerdict.OutOfOrder outOfOrder) {
             return new ApiError.OutOfOrderSequence(
-                    target.topic(), target.partition(), producerId, batch.baseSequence(), outOfOrder.expectedSequence());
+                    target.topic(),
+                    target.partition(),
+                    producerId,
+                    batch.baseSequence(),
+                    outOfOrder.expectedSequence());
         } else if (refused.verdict() instanceof SequenceVerdict.DuplicateTooOld) {
             return new ApiError.DuplicateTooOld(target.topic(), target.partition(), producerId, batch.baseSequence());
         }

@@ -173,7 +173,8 @@ class LeaderDirectoryTest {
 
         var unused = KIT.serializationTestKit()
                 .verifySerialization(new LeaderDirectory.Claims("c", 1, List.of(leads, withdrawn), peer.ref()), true);
-        var unusedAck = KIT.serializationTestKit().verifySerialization(new LeaderDirectory.ClaimsAck(1, peer.ref()), true);
+        var unusedAck =
+                KIT.serializationTestKit().verifySerialization(new LeaderDirectory.ClaimsAck(1, peer.ref()), true);
     }
 
     @Test

@@ -72,7 +72,8 @@ public final class BrokerCommands implements Callable<Integer> {
         }
 
         static String table(List<BrokerListing> brokers) {
-            Table table = new Table("BROKER", "ADDRESS", "STATE", "RACK", "REPLICAS", "LEADERS", "REASSIGNING", "METADATA");
+            Table table =
+                    new Table("BROKER", "ADDRESS", "STATE", "RACK", "REPLICAS", "LEADERS", "REASSIGNING", "METADATA");
             for (BrokerListing broker : brokers) {
                 table.row(
                         broker.id(),

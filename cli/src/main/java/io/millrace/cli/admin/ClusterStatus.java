@@ -158,8 +158,8 @@ final class ClusterStatus {
     }
 
     private Table brokers() {
-        Table table =
-                new Table("BROKER", "STATE", "LEADERS", "REPLICAS", "UNDER-REPLICATED", "MAX LAG", "DISK FREE", "ADDRESS");
+        Table table = new Table(
+                "BROKER", "STATE", "LEADERS", "REPLICAS", "UNDER-REPLICATED", "MAX LAG", "DISK FREE", "ADDRESS");
         for (BrokerDescription broker : cluster.brokers()) {
             boolean isController = cluster.controllerId().equals(OptionalInt.of(broker.id()));
             BrokerHealth report = health.get(broker.id());

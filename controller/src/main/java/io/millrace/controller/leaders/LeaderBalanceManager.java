@@ -115,7 +115,9 @@ public final class LeaderBalanceManager {
         history = plan.history();
         status = plan.blockedReason().isPresent()
                 ? "blocked: " + plan.blockedReason().get()
-                : (plan.moves().isEmpty() ? "balanced" : "transferring " + plan.moves().size() + " leaders")
+                : (plan.moves().isEmpty()
+                                ? "balanced"
+                                : "transferring " + plan.moves().size() + " leaders")
                         + describeFullDisks(balancerInput(metadata, live));
         enqueue(metadata, plan.moves());
     }

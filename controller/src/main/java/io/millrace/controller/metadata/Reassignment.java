@@ -28,7 +28,8 @@ public record Reassignment(
     }
 
     /** Creates a reassignment that supersedes no unfinished one. */
-    public Reassignment(List<Integer> bootstrapReplicas, Optional<List<Integer>> target, ReassignmentCause cause, long index) {
+    public Reassignment(
+            List<Integer> bootstrapReplicas, Optional<List<Integer>> target, ReassignmentCause cause, long index) {
         this(bootstrapReplicas, target, cause, index, List.of());
     }
 }

@@ -226,7 +226,8 @@ public record TopicMetadata(
                         expansions,
                         reassignments)
                 .withReassignment(
-                        partition, new Reassignment(done.bootstrapReplicas(), Optional.empty(), done.cause(), done.index()));
+                        partition,
+                        new Reassignment(done.bootstrapReplicas(), Optional.empty(), done.cause(), done.index()));
     }
 
     private TopicMetadata withReassignment(int partition, Reassignment reassignment) {

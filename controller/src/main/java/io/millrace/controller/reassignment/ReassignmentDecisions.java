@@ -191,7 +191,8 @@ public final class ReassignmentDecisions {
             if (metadata.broker(broker).isEmpty()) {
                 return Optional.of(new ControllerReply.UnknownBroker(broker));
             } else if (!brokers.add(broker)) {
-                return Optional.of(new ControllerReply.Rejected(name + " cannot have two replicas on broker " + broker));
+                return Optional.of(
+                        new ControllerReply.Rejected(name + " cannot have two replicas on broker " + broker));
             }
             // an existing replica may stay regardless of its broker's state
             boolean isNew = !topic.hasReplicaOn(broker, destination.partition());

@@ -77,7 +77,8 @@ public final class ReplicaBalanceManager {
 
     /** Returns the plan for a dry run. */
     public ControllerReply dryRun(ClusterMetadata metadata, LiveBrokers live, ReplicaWeights currentWeights) {
-        ReplicaBalancer.Plan plan = ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), currentWeights, MOVES_MAX);
+        ReplicaBalancer.Plan plan =
+                ReplicaBalancer.plan(metadata, live.ids(), live.fullDisks(), currentWeights, MOVES_MAX);
         return plan.blockedReason().isPresent()
                 ? rejection(plan.blockedReason().get())
                 : toReply(plan, metadata, metadata.rebalancing());
@@ -122,7 +123,8 @@ public final class ReplicaBalanceManager {
             weights = Optional.of(currentWeights);
         }
         blockedReason = plan.blockedReason();
-        balanceStatus = plan.recommended() ? "unbalanced: " + plan.moves().get(0).reason() : "balanced";
+        balanceStatus =
+                plan.recommended() ? "unbalanced: " + plan.moves().get(0).reason() : "balanced";
     }
 
     /** Returns the next reassignments, most important first. There may be more than the concurrency limit allows. */
@@ -150,7 +152,9 @@ public final class ReplicaBalanceManager {
      * to start.
      */
     boolean shouldToggleRebalancing(ClusterMetadata metadata) {
-        return metadata.rebalancing() ? isDone : settings.get().autoRebalance() && recommendedCycles >= RECOMMENDED_CYCLES;
+        return metadata.rebalancing()
+                ? isDone
+                : settings.get().autoRebalance() && recommendedCycles >= RECOMMENDED_CYCLES;
     }
 
     /** Returns the reassignments that revert the rebalancing ones in progress. */

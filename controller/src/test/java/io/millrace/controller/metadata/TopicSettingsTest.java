@@ -147,8 +147,8 @@ class TopicSettingsTest {
                 "retention.bytes=1G               | not 1G",
                 "deduplication.window.records=1000001 | "
                         + "deduplication.window.records must be a number from 1 to 1000000, not 1000001",
-                "compression.types=lz5            | is some of none,gzip,snappy,lz4,zstd, separated by commas, not lz5",
-                "compression.types=lz4,           | not lz4,",
+                "compression.types=lz5            | subset of none,gzip,snappy,lz4,zstd, but is lz5",
+                "compression.types=lz4,           | but is lz4,",
                 "min.insync.replicas=0            | min.insync.replicas must be a number from 1 to 100, not 0",
                 "retention=5                      | unknown topic setting retention; valid settings are flush.policy"
             })

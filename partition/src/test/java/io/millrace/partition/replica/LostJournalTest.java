@@ -121,8 +121,8 @@ class LostJournalTest {
             kit.createTestProbe().awaitAssert(ReplicaGroup.TIMEOUT, () -> assertThat(
                             journal.persistedInStorage("raft|" + group.id(1).entityId()))
                     .isNotEmpty()
-                    .allSatisfy(state ->
-                            assertThat(((PersistedHardState) state).recovering()).isTrue()));
+                    .allSatisfy(state -> assertThat(((PersistedHardState) state).recovering())
+                            .isTrue()));
         });
     }
 }

@@ -160,7 +160,10 @@ class PartitionRetentionTest {
             try (SegmentedLog log = SegmentedLog.open(
                     files, LogSettings.DEFAULT.withSegmentBytes(SEGMENT_BYTES), OffsetReader.recordBatches())) {
                 log.append(List.of(new Entry(
-                        last + 1, leader.term(), EntryType.TRUNCATE_PREFIX, new PrefixTruncation(last / 2, TIMESTAMP).encode())));
+                        last + 1,
+                        leader.term(),
+                        EntryType.TRUNCATE_PREFIX,
+                        new PrefixTruncation(last / 2, TIMESTAMP).encode())));
                 log.sync();
             }
             group.start(broker);

@@ -11,7 +11,8 @@ class PendingPrefixTruncationsTest {
     private final PendingPrefixTruncations truncations = new PendingPrefixTruncations();
 
     private void appendDecision(long entryIndex, long truncateTo) {
-        truncations.onAppended(new Entry(entryIndex, 1, EntryType.TRUNCATE_PREFIX, new PrefixTruncation(truncateTo, 0).encode()));
+        truncations.onAppended(
+                new Entry(entryIndex, 1, EntryType.TRUNCATE_PREFIX, new PrefixTruncation(truncateTo, 0).encode()));
     }
 
     @Test

@@ -313,7 +313,8 @@ class StorageFaultTest {
                 .anyMatch(peer -> peer.brokerId() == other
                         && peer.responseWaitMillis() > ReplicaGroup.STABLE_RAFT.electionTimeoutMillisMin()));
         corruptFirstRecord(follower);
-        scrubWhile(() -> await(() -> assertThat(group.status(follower).corruption()).contains("entry 2")));
+        scrubWhile(() ->
+                await(() -> assertThat(group.status(follower).corruption()).contains("entry 2")));
         for (int i = 0; i < 20; i++) {
             produceSome();
         }

@@ -22,7 +22,7 @@ class MutatedCoreTest {
     private static final int STEPS = 4_000;
 
     /** A mutant counts as detected only within this many seeds. */
-    private static final int SEEDS = Integer.getInteger("millrace.sim.bugs.seeds", 1_000);
+    private static final int SEEDS = Integer.getInteger("sim.bugs.seeds", 1_000);
 
     private static final String CORE = "io.millrace.partition.raft.core.RaftCore";
     private static final String STATE = "io.millrace.partition.raft.core.RaftState";
@@ -283,7 +283,8 @@ class MutatedCoreTest {
     @FieldSource("MUTANTS")
     void mutantIsDetected(Mutant mutant) throws IOException, ReflectiveOperationException {
         ClassLoader mutated = MutatedSources.with(mutant.patches());
-        Method findViolation = mutated.loadClass(ViolationSearch.class.getName()).getMethod("findViolation", long.class, long.class, long.class);
+        Method findViolation = mutated.loadClass(ViolationSearch.class.getName())
+                .getMethod("findViolation", long.class, long.class, long.class);
         Object found = findViolation.invoke(null, mutant.likelySeed(), SEEDS, STEPS);
         System.out.printf("%s: %s%n", mutant, found);
         assertThat(found).as("the violation found within %s seeds", SEEDS).isNotNull();

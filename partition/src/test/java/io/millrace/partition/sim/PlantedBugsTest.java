@@ -36,10 +36,10 @@ import org.junit.jupiter.params.provider.FieldSource;
 @Tag("slow")
 class PlantedBugsTest {
     private static final int EVENTS = 4_000;
-    private static final int SEEDS = Integer.getInteger("millrace.sim.bugs.seeds", 1_000);
+    private static final int SEEDS = Integer.getInteger("sim.bugs.seeds", 1_000);
 
     /** By default, a search stops at the first seed that detects the bug. */
-    private static final boolean ALL_SEEDS = Boolean.getBoolean("millrace.sim.bugs.all");
+    private static final boolean ALL_SEEDS = Boolean.getBoolean("sim.bugs.all");
 
     static final Set<Property> INTERNAL_PROPERTIES = EnumSet.of(
             Property.MONOTONIC_TERM,

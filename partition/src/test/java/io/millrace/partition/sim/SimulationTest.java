@@ -7,12 +7,12 @@ import org.junit.jupiter.api.Test;
 /** Checks that a Raft group satisfies all properties under random faults. */
 class SimulationTest {
     private static final long STEPS = 10_000;
-    private static final long SEEDS = Long.getLong("millrace.sim.seeds", 1_000);
+    private static final long SEEDS = Long.getLong("sim.seeds", 1_000);
     private static final int THREADS = Math.min(2, Runtime.getRuntime().availableProcessors());
 
     @Test
     void everySeedSatisfiesAllPropertiesAndRecovers() throws InterruptedException {
-        Long only = Long.getLong("millrace.sim.seed");
+        Long only = Long.getLong("sim.seed");
         long first = only == null ? 1 : only;
         long last = only == null ? SEEDS : only;
         long startNanos = System.nanoTime();

@@ -28,7 +28,7 @@
  *   <li>{@code bin/millrace simulate --seed 42} replays one seed, such as the one named in a failure. Any change to the
  *       simulator changes what a seed means, so each bug found also needs a regression test for the faulty class.
  *   <li>{@link io.millrace.partition.sim.PlantedBugsTest} verifies that the checks detect bugs. A new check needs a new
- *       bug there. Use {@code -Dmillrace.sim.bugs.all=true -Dmillrace.sim.bugs.seeds=500} to count how many seeds
+ *       bug there. Use {@code -Dsim.bugs.all=true -Dsim.bugs.seeds=500} to count how many seeds
  *       detect each bug.
  * </ul>
  *

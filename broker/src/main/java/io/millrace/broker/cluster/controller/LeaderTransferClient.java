@@ -73,7 +73,8 @@ public final class LeaderTransferClient {
     private static ApiError toApiError(ControllerReply reply) {
         if (reply instanceof ControllerReply.LeaderNotTransferred r && r.reason() == TransferFailure.NO_LEADER) {
             return new ApiError.NoLeader(r.topic(), r.partition(), OptionalInt.empty(), Optional.empty());
-        } else if (reply instanceof ControllerReply.LeaderNotTransferred r && r.reason() == TransferFailure.NO_RESPONSE) {
+        } else if (reply instanceof ControllerReply.LeaderNotTransferred r
+                && r.reason() == TransferFailure.NO_RESPONSE) {
             return new ApiError.OutcomeUnknown(
                     r.topic(), OptionalInt.of(r.partition()), r.reason().text());
         } else if (reply instanceof ControllerReply.LeaderNotTransferred r) {

@@ -394,8 +394,8 @@ public final class GroupCoordinatorClient {
         group.ifPresent(known -> known.offsets().forEach(offset -> {
             PartitionKey key = offset.partition();
             before.put(key, offset.committed().offset());
-            committedPartitions.add(
-                    new PartitionTarget(known.topicNames().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
+            committedPartitions.add(new PartitionTarget(
+                    known.topicNames().getOrDefault(key.topicId(), ""), key.topicId(), key.partition()));
         }));
         CompletionStage<List<Reset>> plan = CompletableFuture.completedFuture(new ArrayList<>());
         for (PartitionTarget target : chosen.apply(committedPartitions)) {

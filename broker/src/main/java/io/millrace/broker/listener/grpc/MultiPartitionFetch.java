@@ -142,7 +142,8 @@ final class MultiPartitionFetch {
             waitExpired |= waited && fetched.batches().sizeBytes() <= slot.sizeBytes();
             slot.fetched = fetched;
         } else {
-            slot.error = toApiError.apply(thrown == null ? new IllegalStateException("unexpected reply: " + reply) : thrown);
+            slot.error =
+                    toApiError.apply(thrown == null ? new IllegalStateException("unexpected reply: " + reply) : thrown);
         }
         proceed();
     }

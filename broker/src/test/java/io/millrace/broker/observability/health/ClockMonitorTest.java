@@ -38,7 +38,9 @@ class ClockMonitorTest {
     private void awaitDifferences(Map<Integer, Duration> expected) {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
         while (!clocks.differences().equals(expected)) {
-            assertThat(System.nanoTime()).as("differences: %s", clocks.differences()).isLessThan(deadline);
+            assertThat(System.nanoTime())
+                    .as("differences: %s", clocks.differences())
+                    .isLessThan(deadline);
             time.timePasses(ClockMonitor.POLL_INTERVAL);
         }
     }

@@ -185,7 +185,11 @@ final class AdminResponses {
         return new LeaderRebalancePlan(
                 response.getMovesList().stream()
                         .map(transfer -> new LeaderRebalancePlan.Transfer(
-                                transfer.getTopic(), transfer.getPartition(), transfer.getFrom(), transfer.getTo(), transfer.getReason()))
+                                transfer.getTopic(),
+                                transfer.getPartition(),
+                                transfer.getFrom(),
+                                transfer.getTo(),
+                                transfer.getReason()))
                         .toList(),
                 response.getBrokersList().stream()
                         .map(load -> new LeaderRebalancePlan.LeaderLoad(

@@ -170,7 +170,8 @@ public final class DefaultAdmin implements Admin {
     public LeaderRebalancePlan rebalanceLeaders(boolean dryRun) {
         RebalanceLeadersRequest request =
                 RebalanceLeadersRequest.newBuilder().setDryRun(dryRun).build();
-        return AdminResponses.leaderPlan(Futures.await(sendChange(AdminServiceGrpc.getRebalanceLeadersMethod(), request)));
+        return AdminResponses.leaderPlan(
+                Futures.await(sendChange(AdminServiceGrpc.getRebalanceLeadersMethod(), request)));
     }
 
     @Override
@@ -332,7 +333,8 @@ public final class DefaultAdmin implements Admin {
 
     @Override
     public List<GroupListing> listGroups() {
-        return Futures.await(caller.read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance()))
+        return Futures.await(
+                        caller.read(GroupServiceGrpc.getListGroupsMethod(), ListGroupsRequest.getDefaultInstance()))
                 .getGroupsList()
                 .stream()
                 .map(group -> new GroupListing(
@@ -372,7 +374,8 @@ public final class DefaultAdmin implements Admin {
         }
         Map<String, TopicPartitions.Builder> byTopic = new TreeMap<>();
         for (TopicPartition partition : new TreeSet<>(partitions)) {
-            byTopic.computeIfAbsent(partition.topic(), topic -> TopicPartitions.newBuilder().setTopic(topic))
+            byTopic.computeIfAbsent(partition.topic(), topic -> TopicPartitions.newBuilder()
+                            .setTopic(topic))
                     .addPartitions(partition.partition());
         }
         List<TopicPartitions> selected =
@@ -430,7 +433,8 @@ public final class DefaultAdmin implements Admin {
      *
      * @param idempotent whether the request is idempotent, and may be retried after an unknown outcome
      */
-    private <ReqT, RespT> CompletableFuture<RespT> sendChange(MethodDescriptor<ReqT, RespT> method, ReqT request, boolean idempotent) {
+    private <ReqT, RespT> CompletableFuture<RespT> sendChange(
+            MethodDescriptor<ReqT, RespT> method, ReqT request, boolean idempotent) {
         return caller.call(new RetryingCaller.Request<>(
                         method,
                         request,

@@ -76,7 +76,9 @@ final class AssignedPartitions {
 
     Set<TopicPartition> paused() {
         Set<TopicPartition> paused = new LinkedHashSet<>();
-        fetchers.values().stream().filter(PartitionFetcher::isPaused).forEach(fetcher -> paused.add(fetcher.partition()));
+        fetchers.values().stream()
+                .filter(PartitionFetcher::isPaused)
+                .forEach(fetcher -> paused.add(fetcher.partition()));
         return paused;
     }
 

@@ -365,7 +365,8 @@ final class ConsumerCoordinator {
         String memberId = member.memberId();
         CompletableFuture<Boolean> done = before.handle((earlier, thrown) -> true)
                 .thenCompose(earlier -> timers.nanoTime() - startNanos
-                                > QUEUE_WAIT_TIMEOUTS_MAX * member.commitTimeout().toNanos()
+                                > QUEUE_WAIT_TIMEOUTS_MAX
+                                        * member.commitTimeout().toNanos()
                         ? CompletableFuture.failedFuture(commitTimedOut())
                         : member.commit(offsets, memberId, allowRewind, retry))
                 .whenComplete((committed, thrown) -> {

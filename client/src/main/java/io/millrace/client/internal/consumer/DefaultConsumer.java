@@ -168,7 +168,9 @@ public final class DefaultConsumer implements Consumer {
 
     @Override
     public Optional<String> memberId() {
-        return Optional.ofNullable(coordinator).map(ConsumerCoordinator::memberId).filter(id -> !id.isEmpty());
+        return Optional.ofNullable(coordinator)
+                .map(ConsumerCoordinator::memberId)
+                .filter(id -> !id.isEmpty());
     }
 
     @Override
@@ -252,7 +254,8 @@ public final class DefaultConsumer implements Consumer {
         try {
             markLastPollProcessed();
             while (true) {
-                long signalCount = signal.count(); // Read first, because close() sets its flag and then raises the signal.
+                long signalCount =
+                        signal.count(); // Read first, because close() sets its flag and then raises the signal.
                 checkOpen();
                 if (coordinator != null) {
                     coordinator.onPoll(); // A poll that waits for hours still counts as polling.
@@ -269,7 +272,8 @@ public final class DefaultConsumer implements Consumer {
                 throwFailure();
                 // Wake up regularly to report liveness, even if no heartbeat response raises the signal.
                 long now = System.nanoTime();
-                boolean raised = signal.await(signalCount, now + Math.min(deadlineNanos - now, LIVENESS_INTERVAL_NANOS));
+                boolean raised =
+                        signal.await(signalCount, now + Math.min(deadlineNanos - now, LIVENESS_INTERVAL_NANOS));
                 if (signal.takeWakeup() || (!raised && deadlineNanos - System.nanoTime() <= 0)) {
                     return List.of();
                 }
@@ -346,7 +350,8 @@ public final class DefaultConsumer implements Consumer {
                 return; // The partition was repositioned or removed after this record was dispatched.
             }
             committed = requireGroup()
-                    .commit(Map.of(record.topicPartition(), new OffsetAndMetadata(offsetTracker.committableOffset(record))));
+                    .commit(Map.of(
+                            record.topicPartition(), new OffsetAndMetadata(offsetTracker.committableOffset(record))));
         }
         Futures.await(committed);
     }

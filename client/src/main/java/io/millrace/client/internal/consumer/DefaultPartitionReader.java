@@ -97,7 +97,10 @@ public final class DefaultPartitionReader implements PartitionReader {
     }
 
     private <ReqT, RespT> CompletableFuture<RespT> call(
-            RetryingCaller.Exchange<ReqT, RespT> exchange, ReqT request, RetryingCaller.Route route, Duration serverWait) {
+            RetryingCaller.Exchange<ReqT, RespT> exchange,
+            ReqT request,
+            RetryingCaller.Route route,
+            Duration serverWait) {
         // Load the metadata first, so that even the first request goes to the right broker.
         return caller.metadata()
                 .topic(partition.topic())

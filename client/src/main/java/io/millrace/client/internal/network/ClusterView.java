@@ -106,7 +106,8 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
         List<@Nullable Leader> leaders = new ArrayList<>();
         TopicView old = topics.get(topic.getName());
         for (Partition partition : topic.getPartitionsList()) {
-            Leader cachedLeader = old != null && old.id() == topic.getId() ? leader(topic.getName(), leaders.size()) : null;
+            Leader cachedLeader =
+                    old != null && old.id() == topic.getId() ? leader(topic.getName(), leaders.size()) : null;
             if (cachedLeader != null && cachedLeader.term() > partition.getLeaderTerm()) {
                 leaders.add(cachedLeader);
             } else {
@@ -146,7 +147,9 @@ public record ClusterView(Map<Integer, HostPort> brokers, Map<Integer, String> r
         }
         Leader cachedLeader = leader(name, partition);
         List<@Nullable Leader> leaders = new ArrayList<>(topic.leaders());
-        leaders.set(partition, brokerId == null ? null : new Leader(brokerId, cachedLeader == null ? 0 : cachedLeader.term()));
+        leaders.set(
+                partition,
+                brokerId == null ? null : new Leader(brokerId, cachedLeader == null ? 0 : cachedLeader.term()));
         return with(
                 name,
                 new TopicView(topic.id(), topic.compression(), leaders, topic.replicas(), topic.updatedAtNanos()));

@@ -126,7 +126,10 @@ public final class ConnectionPool implements AutoCloseable {
     }
 
     private <ReqT, RespT> CompletableFuture<RespT> sendOnStream(
-            HostPort address, Function<Connection, StreamSlot<ReqT, RespT, ?, ?>> slot, ReqT request, Duration timeout) {
+            HostPort address,
+            Function<Connection, StreamSlot<ReqT, RespT, ?, ?>> slot,
+            ReqT request,
+            Duration timeout) {
         if (closed) {
             return CompletableFuture.failedFuture(RetryingCaller.closedError());
         }
@@ -233,7 +236,11 @@ public final class ConnectionPool implements AutoCloseable {
         }
 
         synchronized CompletableFuture<RespT> send(
-                ManagedChannel channel, HostPort address, Consumer<Boolean> onReachability, ReqT request, Duration timeout) {
+                ManagedChannel channel,
+                HostPort address,
+                Consumer<Boolean> onReachability,
+                ReqT request,
+                Duration timeout) {
             RequestStream<ReqT, RespT, OutT, InT> current = stream;
             if (current == null || current.hasEnded()) {
                 current = new RequestStream<>(

@@ -106,7 +106,8 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
                     .build();
         }
 
-        private static <RespT> void complete(CompletableFuture<RespT> future, boolean succeeded, RespT response, Error error) {
+        private static <RespT> void complete(
+                CompletableFuture<RespT> future, boolean succeeded, RespT response, Error error) {
             if (succeeded) {
                 future.complete(response);
             } else {
@@ -203,7 +204,8 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
             long id = ++lastId;
             OutT message =
                     kind.message().of(id, (int) Math.min(Integer.MAX_VALUE, Math.max(1, timeout.toMillis())), request);
-            Pending<RespT> sent = new Pending<>(System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), result);
+            Pending<RespT> sent =
+                    new Pending<>(System.nanoTime() + timeout.toNanos(), message.getSerializedSize(), result);
             pending.put(id, sent);
             armTimer(sent.deadlineNanos());
             openTransport = transport;
@@ -331,7 +333,9 @@ final class RequestStream<ReqT, RespT, OutT extends MessageLite, InT> {
             timerArmed = false;
             long now = System.nanoTime();
             long earliest = Long.MAX_VALUE;
-            for (Iterator<Map.Entry<Long, Pending<RespT>>> iterator = pending.entrySet().iterator(); iterator.hasNext(); ) {
+            for (Iterator<Map.Entry<Long, Pending<RespT>>> iterator =
+                            pending.entrySet().iterator();
+                    iterator.hasNext(); ) {
                 Map.Entry<Long, Pending<RespT>> request = iterator.next();
                 long remainingNanos = request.getValue().deadlineNanos() - now;
                 if (kind.extendsTimeout()) {

@@ -72,7 +72,8 @@ public final class RetryingCaller implements AutoCloseable {
                 Duration attemptTimeout,
                 Duration timeout) {
             this(
-                    (connections, address, request, timeoutOfAttempt) -> connections.call(address, method, request, timeoutOfAttempt),
+                    (connections, address, request, timeoutOfAttempt) ->
+                            connections.call(address, method, request, timeoutOfAttempt),
                     message,
                     route,
                     idempotent,

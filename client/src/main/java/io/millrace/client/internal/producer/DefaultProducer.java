@@ -205,7 +205,8 @@ public final class DefaultProducer implements Producer {
                 commonPartition = partition;
             }
         }
-        return accumulators.accumulator(commonPartition == null ? partitionOf(first, accumulators, totalBytes, null) : commonPartition);
+        return accumulators.accumulator(
+                commonPartition == null ? partitionOf(first, accumulators, totalBytes, null) : commonPartition);
     }
 
     /**
@@ -217,11 +218,14 @@ public final class DefaultProducer implements Producer {
                 new LinkedHashMap<>();
 
         void add(PartitionAccumulator accumulator, PartitionAccumulator.PendingRecord entry) {
-            byAccumulator.computeIfAbsent(accumulator, first -> new ArrayList<>()).add(entry);
+            byAccumulator
+                    .computeIfAbsent(accumulator, first -> new ArrayList<>())
+                    .add(entry);
         }
 
         void append() {
-            Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> all = new LinkedHashMap<>(byAccumulator);
+            Map<PartitionAccumulator, List<PartitionAccumulator.PendingRecord>> all =
+                    new LinkedHashMap<>(byAccumulator);
             byAccumulator.clear();
             all.forEach(PartitionAccumulator::append);
         }
@@ -253,7 +257,8 @@ public final class DefaultProducer implements Producer {
     }
 
     private CompletableFuture<Void> flushAsync() {
-        return CompletableFuture.allOf(allAccumulators().map(PartitionAccumulator::flush).toArray(CompletableFuture<?>[]::new));
+        return CompletableFuture.allOf(
+                allAccumulators().map(PartitionAccumulator::flush).toArray(CompletableFuture<?>[]::new));
     }
 
     private Stream<PartitionAccumulator> allAccumulators() {
@@ -334,12 +339,20 @@ public final class DefaultProducer implements Producer {
         return new TopicAccumulator(
                 creationWait,
                 partition -> new PartitionAccumulator(
-                        topic, partition, creationWait, settings, clientSettings.attemptTimeout(), caller, timers, accumulatorOwner),
+                        topic,
+                        partition,
+                        creationWait,
+                        settings,
+                        clientSettings.attemptTimeout(),
+                        caller,
+                        timers,
+                        accumulatorOwner),
                 random.nextInt(),
                 settings.batchBytesMax());
     }
 
-    private int partitionOf(ProducerRecord record, TopicAccumulator accumulators, long bytes, @Nullable StagedRecords staged)
+    private int partitionOf(
+            ProducerRecord record, TopicAccumulator accumulators, long bytes, @Nullable StagedRecords staged)
             throws InterruptedException {
         Integer explicit = record.partition();
         if (explicit != null) {
@@ -385,8 +398,8 @@ public final class DefaultProducer implements Producer {
                 caller.checkFirstContact(sinceNanos);
                 topic = unknownTopic == null
                         ? caller.metadata().topic(name)
-                        : creationWait.backOff()
-                                .thenCompose(elapsed -> caller.metadata().topic(name));
+                        : creationWait.backOff().thenCompose(elapsed -> caller.metadata()
+                                .topic(name));
             } catch (TimeoutException e) {
                 if (unknownTopic != null) {
                     throw unknownTopic;

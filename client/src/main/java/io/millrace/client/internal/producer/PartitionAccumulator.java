@@ -361,7 +361,8 @@ final class PartitionAccumulator {
      */
     private void closeBatchIfReady() {
         ProducerBatch batch = openBatch;
-        if (batch != null && (isFlushRequested(batch) ? window.hasCapacity() : window.isEmpty() && isLingerOver(batch))) {
+        if (batch != null
+                && (isFlushRequested(batch) ? window.hasCapacity() : window.isEmpty() && isLingerOver(batch))) {
             closeBatch();
         }
     }
@@ -482,7 +483,8 @@ final class PartitionAccumulator {
                         // Refresh the metadata first, so that the next attempt knows the allowed codecs.
                         var unused = caller.metadata()
                                 .refresh(topic)
-                                .whenComplete((metadata, thrown) -> finishSend(() -> window.failed(batchSend, failure)));
+                                .whenComplete(
+                                        (metadata, thrown) -> finishSend(() -> window.failed(batchSend, failure)));
                     } else if (notYetCreated.test(failure)) {
                         var unused = creationWait.backOff().thenRun(() -> resend(batchSend, failure, notYetCreated));
                     } else {

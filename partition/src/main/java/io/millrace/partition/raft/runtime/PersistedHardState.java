@@ -42,7 +42,9 @@ public record PersistedHardState(
                 state.vote().map(NodeId::value).orElse(null),
                 state.incarnation(),
                 state.recovering(),
-                state.configurations().stream().map(PersistedHardState::toStored).toList());
+                state.configurations().stream()
+                        .map(PersistedHardState::toStored)
+                        .toList());
     }
 
     private static StoredConfiguration toStored(Configuration configuration) {

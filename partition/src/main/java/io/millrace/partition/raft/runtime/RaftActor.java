@@ -253,7 +253,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         }
     }
 
-    private Effect<PersistedHardState, PersistedHardState> onCommandWhileStarting(PersistedHardState state, RaftCommand command) {
+    private Effect<PersistedHardState, PersistedHardState> onCommandWhileStarting(
+            PersistedHardState state, RaftCommand command) {
         if (command instanceof FromLog fromLog && fromLog.event() instanceof LogWriter.Opened opened) {
             return onOpened(state, opened);
         } else if (command instanceof FromLog fromLog && fromLog.event() instanceof LogWriter.Absent absent) {
@@ -325,7 +326,8 @@ public final class RaftActor extends EventSourcedBehavior<RaftCommand, Persisted
         return persistAndStart(replacement.get(), opened);
     }
 
-    private Effect<PersistedHardState, PersistedHardState> persistAndStart(HardState hardState, LogWriter.@Nullable Opened opened) {
+    private Effect<PersistedHardState, PersistedHardState> persistAndStart(
+            HardState hardState, LogWriter.@Nullable Opened opened) {
         return Effect()
                 .persist(PersistedHardState.of(hardState))
                 .thenRun((PersistedHardState state) -> startOrCreateLog(state, opened))

@@ -434,7 +434,8 @@ final class RaftMember {
         return perform(core.step(nowMillis(), input));
     }
 
-    private Effect<PersistedHardState, PersistedHardState> stepWithResponse(Input input, Consumer<CommandResult> onResponse) {
+    private Effect<PersistedHardState, PersistedHardState> stepWithResponse(
+            Input input, Consumer<CommandResult> onResponse) {
         Output out = core.step(nowMillis(), input);
         out.result().ifPresent(onResponse);
         return perform(out);

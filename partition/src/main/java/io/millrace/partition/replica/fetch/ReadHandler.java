@@ -351,7 +351,8 @@ public final class ReadHandler {
         // A result that ends before the high watermark has hit the size limit, so waiting would add nothing.
         boolean hitSizeLimit =
                 !batches.isEmpty() && batches.nextOffset() < replica.offsets().highWatermark();
-        boolean hasEnoughBytes = hitSizeLimit || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());
+        boolean hasEnoughBytes =
+                hitSizeLimit || batches.sizeBytes() >= Math.min(fetch.minBytes(), settings.fetchBytesMax());
         boolean mayWait = replica.isServing() || (fetch.mode().anyReplica() && replica.problem() == null);
         if (hasEnoughBytes || fetch.maxWaitMillis() <= 0 || !mayWait) {
             load.fetched(batches.sizeBytes());

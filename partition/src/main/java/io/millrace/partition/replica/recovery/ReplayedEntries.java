@@ -19,7 +19,9 @@ record ReplayedEntries(List<LogUpdate> writes, List<Entry> truncations, long las
         }
         return new ReplayedEntries(
                 LoggedWrites.extract(entries),
-                entries.stream().filter(entry -> entry.type() == EntryType.TRUNCATE_PREFIX).toList(),
+                entries.stream()
+                        .filter(entry -> entry.type() == EntryType.TRUNCATE_PREFIX)
+                        .toList(),
                 entries.get(entries.size() - 1).index(),
                 entries.stream().mapToLong(entry -> entry.payload().sizeBytes()).sum());
     }

@@ -84,7 +84,10 @@ class RaftActorJournalTest {
                 member.restart();
                 awaitStart();
                 assertThat(member.getState())
-                        .isEqualTo(events == 0 ? PersistedHardState.of(status(member).hardState()) : journal.get(events - 1));
+                        .isEqualTo(
+                                events == 0
+                                        ? PersistedHardState.of(status(member).hardState())
+                                        : journal.get(events - 1));
                 assertThat(status(member).hardState())
                         .isEqualTo(member.getState().toHardState());
                 assertThat(status(member).lastPosition()).isEqualTo(crashPoint.last());
@@ -94,7 +97,8 @@ class RaftActorJournalTest {
     }
 
     /** Asserts that the member rejects other candidates in the term it voted in, and leaders of earlier terms. */
-    private void assertHonorsTermAndVote(EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member) {
+    private void assertHonorsTermAndVote(
+            EventSourcedBehaviorTestKit<RaftCommand, PersistedHardState, PersistedHardState> member) {
         long term = member.getState().term();
         LogPosition ahead = new LogPosition(1_000, term);
         Optional<NodeId> vote = member.getState().toHardState().vote();

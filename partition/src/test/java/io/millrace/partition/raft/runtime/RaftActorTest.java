@@ -573,7 +573,9 @@ class RaftActorTest {
             JOURNAL.persistForRecovery(journalId, journal.subList(0, length));
             member = start();
             awaitStart();
-            PersistedHardState last = length == 0 ? PersistedHardState.of(HardState.INITIAL) : (PersistedHardState) journal.get(length - 1);
+            PersistedHardState last = length == 0
+                    ? PersistedHardState.of(HardState.INITIAL)
+                    : (PersistedHardState) journal.get(length - 1);
             assertThat(status().hardState()).isEqualTo(last.toHardState());
         }
     }

@@ -91,7 +91,8 @@ public final class ConsumerGroup {
         }
         boolean stable = members.values().stream()
                 .allMatch(member -> member.revoking().isEmpty()
-                        && (member.temporarilyLeft() || member.ownedSince().keySet().equals(member.target())));
+                        && (member.temporarilyLeft()
+                                || member.ownedSince().keySet().equals(member.target())));
         return stable ? GroupReply.State.STABLE : GroupReply.State.REBALANCING;
     }
 

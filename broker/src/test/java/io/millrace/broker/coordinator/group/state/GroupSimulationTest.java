@@ -14,7 +14,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class GroupSimulationTest {
     private static final int STEPS = 4_000;
-    private static final int SEEDS = Integer.getInteger("millrace.groups.seeds", 200);
+    private static final int SEEDS = Integer.getInteger("sim.groups.seeds", 200);
 
     @Test
     void partitionsHaveOneOwnerAndOffsetsAdvanceUnderFaults() {

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 class ReplicatedGroupSimulationTest {
     private static final int EVENTS = 20_000;
-    private static final int SEEDS = Integer.getInteger("millrace.groups.raft.seeds", 40);
+    private static final int SEEDS = Integer.getInteger("sim.groups.raft.seeds", 40);
 
     @Test
     void partitionsHaveOneOwnerAndOffsetsAdvanceUnderBrokerFaults() {
