@@ -34,7 +34,7 @@ maven_package() {
 }
 
 print_build_progress() {
-  local line downloads=0 started=$SECONDS module='Building Millrace ([a-z ]+) [0-9].*(\[[0-9/]+\])'
+  local line downloads=0 started=$SECONDS module='Building Millrace ([A-Za-z ]+) [0-9].*(\[[0-9/]+\])'
   while IFS= read -r line; do
     if [[ $line =~ $module ]]; then
       printf '%5d s  %s %s\n' $((SECONDS - started)) "${BASH_REMATCH[2]}" "${BASH_REMATCH[1]}"
@@ -55,6 +55,8 @@ build_broker_and_cli() {
     is_stale "$stamp" "${sources[@]}" || return 0
     is_stale "$broker" "${sources[@]}" || is_stale "$cli" "${sources[@]}" || return 0
   fi
+  # Maven only adds to these directories, so an upgraded dependency would be there twice.
+  rm -rf "${broker%/*}/lib" "${cli%/*}/lib"
   maven_package "$stamp" broker,cli -Dmaven.test.skip
 }
 

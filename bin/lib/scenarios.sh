@@ -63,7 +63,7 @@ start() {
     quickstart 2>/dev/null | sed -n 's/^ *\([0-9.]*\) s  broker [0-9]: ready$/\1/p' | tail -n 1
     quickstart stop >/dev/null
   done | spread "three brokers from start to all ready, s"
-  quickstart >/dev/null 2>&1
+  quickstart >/dev/null
 }
 
 failover() {
@@ -76,7 +76,7 @@ failover() {
     kill -KILL "$(pid_of "$leader")"
     wait "$bench"
     cat "$data/kill.json"
-    quickstart >/dev/null 2>&1 # restarts the killed broker
+    quickstart >/dev/null # restarts the killed broker
   done | field longestGapMillis | spread "longest gap in acknowledgements around kill -9 of the leader, ms"
 }
 
@@ -117,7 +117,7 @@ rebuild() {
     kill -KILL "$(pid_of $follower)"
     rm -r "$data/broker-$follower/data/replicas/rebuild-0~"*
     began="$(date +%s.%N)"
-    quickstart >/dev/null 2>&1
+    quickstart >/dev/null
     until page $port topics/rebuild/partitions/0 |
       grep -q "\"brokerId\":$follower,\"voter\":true,\"matchIndex\":[1-9][0-9]*,\"lagEntries\":0,"; do sleep 0.2; done
     awk -v a="$began" -v b="$(date +%s.%N)" 'BEGIN { printf "%.1f\n", b - a }'
@@ -160,5 +160,5 @@ readers() {
   done
 }
 
-quickstart >/dev/null 2>&1 # also creates the class archives
+quickstart >/dev/null # also creates the class archives
 for scenario in "${scenarios[@]}"; do $scenario; done

@@ -99,7 +99,7 @@ public record ConsumerSettings(
     /**
      * Returns a copy with a different value of {@link #fetchBytesMax}.
      *
-     * @param newFetchBytesMax the limit in bytes, from {@code fetchBytesMin} to {@code prefetchBytesMax}
+     * @param newFetchBytesMax the limit in bytes, from {@link #fetchBytesMin} to {@link #prefetchBytesMax}
      * @return the modified copy
      * @throws IllegalArgumentException if the value is out of range
      */

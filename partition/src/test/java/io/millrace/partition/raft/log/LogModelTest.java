@@ -146,7 +146,7 @@ class LogModelTest {
     }
 
     @Property(tries = 300)
-    void logBehavesLikeList(@ForAll("lives") ActionChain<Subject> operationChains) {
+    void logBehavesLikeList(@ForAll("operationChains") ActionChain<Subject> operationChains) {
         operationChains.run();
     }
 }
