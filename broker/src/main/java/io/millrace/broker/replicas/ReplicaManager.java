@@ -37,14 +37,14 @@ import java.util.function.Supplier;
 
 /**
  * An actor that keeps the local replicas in line with the metadata, including replicas that are the target of a
- * reassignment. It sends each replica its target replica set. It also reports the reassignments that local leaders have
- * completed to the controller, and repeats the report until the metadata reflects it (decision 018).
+ * reassignment. It sends each replica its target replica set. When a local leader completes a reassignment, this actor
+ * reports it to the controller, and repeats the report until the metadata reflects it (decision 018).
  *
  * <p>It acts only on metadata that has caught up. Stale metadata may lack a topic whose records are stored here, or
  * still contain a deleted one.
  */
 public final class ReplicaManager extends AbstractBehavior<ReplicaManager.Command> {
-    /** The delay before resending. Replicas are unreachable until this broker is an Up member. */
+    /** The delay before resending. Replicas are unreachable until this broker is Up in the Akka cluster. */
     private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
     private static final Duration RESEND_INTERVAL = Duration.ofSeconds(5);

@@ -4,9 +4,9 @@ package io.millrace.controller.metadata;
 public sealed interface MetadataResult {
 
     /**
-     * The claim succeeded.
+     * The proposer became the active controller.
      *
-     * @param epoch the new controller's epoch, which lasts until the next claim
+     * @param epoch the new controller's epoch, which lasts until a controller claims the next one
      */
     record Claimed(long epoch, String clusterId) implements MetadataResult {}
 

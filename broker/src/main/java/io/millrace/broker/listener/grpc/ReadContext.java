@@ -63,7 +63,7 @@ final class ReadContext {
                         return CompletableFuture.completedFuture(found);
                     }
                     reservation.shrink(reserved);
-                    // the other callback that records this may run later
+                    // send() also updates the cache, but its callback may run after this one.
                     highWatermarks.update(target.key(), found.highWatermark());
                     return fetched(send(target, fetch, deadlineMillis, reservation));
                 });

@@ -65,7 +65,7 @@ final class NativeClientConnection implements ChannelHandler, FrameHandler {
      * Registers a connection with the event loop.
      *
      * @param requestsMax the maximum number of requests in flight; further ones wait in the client
-     * @param identity the identity of this broker
+     * @param identity this broker's identity, which is sent in the handshake response
      */
     NativeClientConnection(
             SocketChannel channel,
@@ -226,7 +226,8 @@ final class NativeClientConnection implements ChannelHandler, FrameHandler {
     }
 
     /**
-     * Rejects further requests, and ends the connection once the requests that must be drained have their responses.
+     * Rejects further requests and ends the connection. If the session drains on shutdown, the responses to the
+     * requests in flight are sent first.
      */
     void stop() {
         NativeService.Session current = session;

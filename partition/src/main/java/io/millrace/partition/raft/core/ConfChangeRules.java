@@ -5,7 +5,7 @@ import io.millrace.partition.raft.membership.Membership;
 import io.millrace.partition.raft.membership.MembershipChange;
 import java.util.Optional;
 
-/** The rules for when a leader may start a membership change. */
+/** The rules for when a leader may start a membership change (Ongaro's Raft dissertation, §4.1). */
 class ConfChangeRules {
     /**
      * Returns why the change cannot start now, or empty if it can.
