@@ -14,9 +14,11 @@ import io.millrace.protocol.v1.Topic;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests for altering topics that are in use. */
+@Tag("slow")
 class AlterTopicTest extends SingleBrokerTestBase {
     private static AlterTopicRequest.Builder of(String topic) {
         return AlterTopicRequest.newBuilder().setName(topic);

@@ -34,9 +34,11 @@ import java.util.UUID;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests for the consumer group APIs over plain gRPC and HTTP. */
+@Tag("slow")
 class ConsumerGroupApiTest extends SingleBrokerTestBase {
     private final String group = "group-" + UUID.randomUUID();
     private GroupServiceGrpc.GroupServiceBlockingStub groups;

@@ -14,11 +14,13 @@ import io.millrace.protocol.v1.Record;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Tests for the responses to records that duplicate existing ones. */
+@Tag("slow")
 class DeduplicatedTopicTest extends SingleBrokerTestBase {
     private static String newTopic() {
         return newTopicWith(Map.of("deduplication.window.ms", "3600000"));

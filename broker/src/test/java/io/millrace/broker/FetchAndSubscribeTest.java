@@ -31,9 +31,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests for multi-partition fetches, subscriptions and timestamp lookups over gRPC. */
+@Tag("slow")
 class FetchAndSubscribeTest extends SingleBrokerTestBase {
     private static final int TIMEOUT_SECONDS = 60;
 

@@ -14,9 +14,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests for the sequence number checks of idempotent producers. */
+@Tag("slow")
 class IdempotentBatchesTest extends SingleBrokerTestBase {
     private static Bytes idempotentBatch(long producerId, int epoch, int baseSequence, int records) {
         RecordBatchBuilder builder = new RecordBatchBuilder(MIB).producer(producerId, (short) epoch, baseSequence);

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.slf4j.LoggerFactory;
 
 /** Tests the whole HTTP API against the openapi.yaml that the broker serves. */
+@Tag("slow")
 class ManagementTest extends SingleBrokerTestBase {
     private static final ObjectMapper JSON = new ObjectMapper();
     /** A client that requests an upgrade to HTTP/2 in its first request. */

@@ -23,10 +23,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a broker with little request memory under many concurrent clients. */
+@Tag("slow")
 class ManyClientsTest {
     private static final int CLIENTS = 200;
     private static final int REQUESTS = 5;

@@ -21,10 +21,12 @@ import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests the Prometheus metrics of a real broker, and checks the documentation and the dashboard against them. */
+@Tag("slow")
 class MetricsTest extends SingleBrokerTestBase {
     private static final Path ROOT = Path.of("..");
     private static final Pattern NAME_IN_EXPRESSION = Pattern.compile("\\b(millrace|jvm|process|system)_[a-z0-9_]+");

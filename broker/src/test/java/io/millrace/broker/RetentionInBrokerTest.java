@@ -19,10 +19,12 @@ import io.millrace.protocol.v1.Records;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests retention on a broker that runs the cleanup every second. */
+@Tag("slow")
 class RetentionInBrokerTest {
     private static final int RECORDS = 20;
     private static final int RECORD_BYTES = 50_000;

@@ -18,9 +18,11 @@ import java.io.NotSerializableException;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Pins the manifests of all modules. They are stored and sent, so they may be added, but never changed. */
+@Tag("slow")
 class SerialNamesTest {
     private static final String MANIFESTS =
             """

@@ -15,8 +15,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class SplitWatchdogTest {
     private static final ClusterRecord OURS = cluster("ours", 10, Set.of(1, 2, 3), 1, 2, 3);
 

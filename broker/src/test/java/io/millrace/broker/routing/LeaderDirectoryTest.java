@@ -19,8 +19,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class LeaderDirectoryTest {
     private static final ActorTestKit KIT = ActorTestKit.create(ManualTime.config()
             .withFallback(ConfigFactory.parseString("akka.actor.provider = local"))

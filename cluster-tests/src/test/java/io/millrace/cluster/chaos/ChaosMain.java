@@ -16,16 +16,20 @@ import java.util.stream.Stream;
  */
 final class ChaosMain {
     private static final String USAGE =
-            "Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N]\n"
-                    + "       bin/chaos --failovers N [--rate N]\n\n"
-                    + "Runs three broker processes on loopback, under load. The first form kills, pauses and\n"
-                    + "partitions them at random (for 10 minutes by default) and then verifies all records. The second\n"
-                    + "form kills a partition's leader N times and measures how long no record is acknowledged.\n\n"
-                    + "  --seed N       seed for the fault schedule, printed at the start (default: random)\n"
-                    + "  --keep         keep logs and data even if all checks pass\n"
-                    + "  --consumers N  also run, kill and restart N consumers of one group, on 12 partitions\n"
-                    + "                 (default: no consumers and 3 partitions)\n"
-                    + "  --rate N       total number of 1 KiB records per second (default: 1000)\n";
+            """
+            Usage: bin/chaos [--minutes N | --seconds N] [--seed N] [--rate N] [--consumers N]
+                   bin/chaos --failovers N [--rate N]
+
+            Runs three broker processes on loopback, under load. The first form kills, pauses and
+            partitions them at random (for 10 minutes by default) and then verifies all records. The second
+            form kills a partition's leader N times and measures how long no record is acknowledged.
+
+              --seed N       seed for the fault schedule, printed at the start (default: random)
+              --keep         keep logs and data even if all checks pass
+              --consumers N  also run, kill and restart N consumers of one group, on 12 partitions
+                             (default: no consumers and 3 partitions)
+              --rate N       total number of 1 KiB records per second (default: 1000)
+            """;
 
     private long millis = 600_000;
     private long seed = new Random().nextLong() & 0xFFFF_FFFFL;

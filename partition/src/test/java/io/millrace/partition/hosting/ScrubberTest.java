@@ -22,8 +22,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class ScrubberTest {
     private static final ActorTestKit KIT = ActorTestKit.create("scrubber", ReplicaGroup.CONFIG);
     private static final int ENTRIES = 100;

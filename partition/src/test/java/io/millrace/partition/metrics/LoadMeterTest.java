@@ -21,10 +21,12 @@ import java.util.Objects;
 import java.util.OptionalInt;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the load statistics of the partitions that a broker leads. */
+@Tag("slow")
 class LoadMeterTest {
     private static ActorTestKit kit;
 

@@ -25,10 +25,12 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a retried batch is written exactly once, whatever happened since the first attempt. */
+@Tag("slow")
 class IdempotentProduceTest {
     private static ActorTestKit kit;
     private static long lastTopicId = 1_000;

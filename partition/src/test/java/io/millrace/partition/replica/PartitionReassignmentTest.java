@@ -20,10 +20,12 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests reassigning replicas to other brokers (decision 018). */
+@Tag("slow")
 class PartitionReassignmentTest {
     private static ActorTestKit kit;
     private static long lastTopicId;

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -33,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests retention on a replicated partition. Records are stamped one second after the epoch, and each test supplies the
  * current time.
  */
+@Tag("slow")
 class PartitionRetentionTest {
     private static final ActorTestKit KIT = ActorTestKit.create("retention", ReplicaGroup.CONFIG);
     private static final List<Integer> BROKERS = List.of(1, 2, 3);

@@ -27,11 +27,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests a partition whose log prefix has been truncated. */
+@Tag("slow")
 class TruncatedPartitionTest {
     private static final ActorTestKit KIT = ActorTestKit.create("trimmed", ReplicaGroup.CONFIG);
     private static final long PRODUCER = 7;

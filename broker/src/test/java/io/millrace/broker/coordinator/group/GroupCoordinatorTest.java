@@ -41,11 +41,13 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.KeyValuePair;
 
 /** Tests a coordinator with a probe as its partition and a manual clock. */
+@Tag("slow")
 class GroupCoordinatorTest {
     private static final ActorTestKit KIT = ActorTestKit.create(
             ManualTime.config().withFallback(ConfigFactory.parseString("akka.actor.provider = local")));

@@ -20,9 +20,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests of log recovery after crashes and disk corruption. */
+@Tag("slow")
 class LogCrashTest {
     private static final String FIRST = "00000000000000000001.log";
     private static final LogSettings ONE_SEGMENT = new LogSettings(1 << 20, 300, 0);

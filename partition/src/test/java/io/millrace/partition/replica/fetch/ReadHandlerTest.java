@@ -29,10 +29,12 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests follower reads, linearizable reads and timestamp lookups. */
+@Tag("slow")
 class ReadHandlerTest {
     private static final ReadMode COMMITTED = new ReadMode(true, false);
     private static final ReadMode LINEARIZABLE = new ReadMode(true, true);
