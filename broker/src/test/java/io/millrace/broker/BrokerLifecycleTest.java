@@ -246,7 +246,7 @@ class BrokerLifecycleTest {
 
         assertThat(exitCode).isEqualTo(2);
         assertThat(errors.toString(StandardCharsets.UTF_8))
-                .contains("2 mistakes", "millrace.broker-id", "millrace.cluster.port");
+                .contains("2 errors", "millrace.broker-id", "millrace.cluster.port");
     }
 
     @Test
