@@ -46,6 +46,7 @@
     <scala.binary.version>2.13</scala.binary.version>
     <protobuf.version>3.25.9</protobuf.version>
     <grpc.version>1.83.1</grpc.version>
+    <netty.version>4.2.21.Final</netty.version>
     <jackson.version>2.22.4</jackson.version>
     <slf4j.version>2.0.20</slf4j.version>
     <logback.version>1.5.38</logback.version>
@@ -63,6 +64,7 @@
     <junit.version>5.14.4</junit.version>
     <assertj.version>3.27.7</assertj.version>
     <jqwik.version>1.9.3</jqwik.version>
+    <jazzer.version>0.30.0</jazzer.version>
     <archunit.version>1.4.1</archunit.version>
     <!-- The Kafka client that tests compare against, and the server that bin/bench starts. -->
     <kafka.version>4.2.2</kafka.version>
@@ -110,6 +112,14 @@
         <groupId>com.google.protobuf</groupId>
         <artifactId>protobuf-bom</artifactId>
         <version>${protobuf.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <!-- The sockets and the HTTP/2 codec of the client and replication ports. -->
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>${netty.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -359,6 +369,13 @@
         <groupId>net.jqwik</groupId>
         <artifactId>jqwik</artifactId>
         <version>${jqwik.version}</version>
+        <scope>test</scope>
+      </dependency>
+      <!-- Coverage-guided fuzzing. Without JAZZER_FUZZ=1, a fuzz target runs its corpus as an ordinary test. -->
+      <dependency>
+        <groupId>com.code-intelligence</groupId>
+        <artifactId>jazzer-junit</artifactId>
+        <version>${jazzer.version}</version>
         <scope>test</scope>
       </dependency>
       <!-- Checks package dependencies. -->
