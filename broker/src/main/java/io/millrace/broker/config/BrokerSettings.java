@@ -92,6 +92,8 @@ public record BrokerSettings(
      * @param bind the address to listen on; differs from {@code address} only behind port forwarding
      * @param replicationPort the port to which other brokers send Raft messages; 0 for any free port
      * @param bindReplicationPort the port to listen on for Raft messages, on the host of {@code bind}
+     * @param receiveBytesMax the limit on the total size of partly received frames on the replication port
+     * @param receiveTimeout the deadline of a partly received frame, and of a new connection's handshake
      * @param seeds the HTTP addresses of brokers that know or bootstrap the cluster; if empty and {@code seedsDns} is
      *     not set, only this broker
      * @param seedsDns the DNS name that lists the seeds, as an alternative to {@code seeds}
@@ -105,6 +107,8 @@ public record BrokerSettings(
             HostPort bind,
             int replicationPort,
             int bindReplicationPort,
+            long receiveBytesMax,
+            Duration receiveTimeout,
             List<HostPort> seeds,
             Optional<SeedsDns> seedsDns,
             Set<Integer> metadataVoters,
@@ -137,8 +141,28 @@ public record BrokerSettings(
      *
      * @param advertised the address that is published to other brokers and operators
      * @param allowsChanges whether the API accepts modifying requests
+     * @param allowedHosts additional names that are accepted in the {@code Host} header, in lower case and without the
+     *     brackets of an IPv6 address
      */
-    public record Http(HostPort address, HostPort advertised, boolean allowsChanges) {}
+    public record Http(HostPort address, HostPort advertised, boolean allowsChanges, List<String> allowedHosts) {
+        public Http {
+            allowedHosts = List.copyOf(allowedHosts);
+        }
+    }
+
+    /**
+     * The limits on the connections to one port.
+     *
+     * @param idleTimeout how long a connection may have no request or stream in flight
+     * @param receiveTimeout the deadline of a partly received frame, and of a new connection's handshake
+     * @param receiveBytesMax the limit on the total size of partly received frames
+     */
+    public record PortLimits(
+            int connectionsMax,
+            int connectionsPerAddressMax,
+            Duration idleTimeout,
+            Duration receiveTimeout,
+            long receiveBytesMax) {}
 
     /**
      * The settings of the client listeners.
@@ -155,6 +179,7 @@ public record BrokerSettings(
             HostPort advertised,
             int nativePort,
             int advertisedNativePort,
+            PortLimits limits,
             Duration requestTimeout,
             Duration requestTimeoutMax,
             int inFlightRequestsMax,

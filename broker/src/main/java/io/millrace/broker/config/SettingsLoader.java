@@ -39,6 +39,8 @@ public final class SettingsLoader {
             Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*)");
 
     private static final long SMALL_HEAP_BYTES = 768L << 20;
+    /** The value of both {@code receive-memory} settings in reference.conf. */
+    private static final long RECEIVE_BYTES_DEFAULT = 64L << 20;
 
     private final List<String> problems = new ArrayList<>();
     private final Config reference = ConfigFactory.defaultReference();
@@ -103,8 +105,11 @@ public final class SettingsLoader {
         if (heapBytes >= SMALL_HEAP_BYTES) {
             return ConfigFactory.empty();
         }
+        long receiveBytes = Math.min(heapBytes / 8, RECEIVE_BYTES_DEFAULT);
         return ConfigFactory.parseMap(
                 Map.of(
+                        "millrace.client.receive-memory", receiveBytes,
+                        "millrace.cluster.receive-memory", receiveBytes,
                         "millrace.client.pending-bytes", heapBytes / 8,
                         "millrace.client.response-memory", heapBytes / 8,
                         "millrace.client.connection-bytes", heapBytes / 16),

@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -80,11 +81,11 @@ final class SettingsReader {
                 "max-request-size",
                 "must be at least 64 KiB less than akka.remote.artery.advanced.maximum-frame-size, which is "
                         + frameBytes + " bytes");
-        BrokerSettings.Cluster cluster = cluster(brokerId, brokerIdValid);
+        BrokerSettings.Cluster cluster = cluster(brokerId, brokerIdValid, frameBytes);
         BrokerSettings.ClientListener clientListener = clientListener(requestBytesMax);
         HostPort httpAddress = hostPort("http");
-        BrokerSettings.Http http =
-                new BrokerSettings.Http(httpAddress, advertised("http", httpAddress), !flag("http.read-only"));
+        BrokerSettings.Http http = new BrokerSettings.Http(
+                httpAddress, advertised("http", httpAddress), !flag("http.read-only"), allowedHosts());
         cluster.seedsDns()
                 .ifPresent(dns -> checkDiscoverable(dns, http.advertised().port()));
         checkPortsDiffer(cluster.bind(), clientListener.address(), httpAddress);
@@ -174,7 +175,7 @@ final class SettingsReader {
                 report, cycle, flag("leader-balance.enabled") ? Optional.of(balancer) : Optional.empty());
     }
 
-    private BrokerSettings.Cluster cluster(int brokerId, boolean brokerIdValid) {
+    private BrokerSettings.Cluster cluster(int brokerId, boolean brokerIdValid, long frameBytes) {
         String name = string("cluster.name");
         check(name.matches("[A-Za-z0-9][A-Za-z0-9_-]{0,63}"), "cluster.name", "must be 1 to 64 of a-z A-Z 0-9 _ -");
         List<HostPort> seeds = new ArrayList<>();
@@ -227,12 +228,19 @@ final class SettingsReader {
                 new HostPort(bindHost.isEmpty() ? address.host() : bindHost, bindPort == 0 ? address.port() : bindPort);
         int replicationPort = intBetween("cluster.replication-port", 0, 65_535);
         int bindReplicationPort = intBetween("cluster.bind-replication-port", 0, 65_535);
+        long receiveBytes = bytesBetween("cluster.receive-memory", KIB, 1L << 40);
+        check(
+                receiveBytes >= frameBytes,
+                "cluster.receive-memory",
+                "is less than akka.remote.artery.advanced.maximum-frame-size, which is " + frameBytes + " bytes");
         return new BrokerSettings.Cluster(
                 name,
                 address,
                 bind,
                 replicationPort,
                 bindReplicationPort == 0 ? replicationPort : bindReplicationPort,
+                receiveBytes,
+                receiveTimeout("cluster"),
                 seeds,
                 seedsDns,
                 voters,
@@ -307,6 +315,7 @@ final class SettingsReader {
                 advertised("client", address),
                 nativePort,
                 advertisedNativePort,
+                clientPortLimits(requestBytesMax),
                 timeout,
                 timeoutMax,
                 intBetween("client.max-in-flight-requests", 1, 100_000),
@@ -315,6 +324,31 @@ final class SettingsReader {
                 responseBytes,
                 intBetween("client.pending-requests", 1, 10_000_000),
                 intBetween("client.routers", 1, 256));
+    }
+
+    private BrokerSettings.PortLimits clientPortLimits(int requestBytesMax) {
+        long receiveBytes = bytesBetween("client.receive-memory", KIB, 1L << 40);
+        check(receiveBytes >= requestBytesMax, "client.receive-memory", "is less than millrace.max-request-size");
+        return new BrokerSettings.PortLimits(
+                intBetween("client.max-connections", 1, 10_000_000),
+                intBetween("client.max-connections-per-address", 1, 10_000_000),
+                durationBetween("client.idle-timeout", Duration.ofMillis(100), Duration.ofDays(365)),
+                receiveTimeout("client"),
+                receiveBytes);
+    }
+
+    private Duration receiveTimeout(String section) {
+        return durationBetween(section + ".receive-timeout", Duration.ofMillis(100), Duration.ofHours(1));
+    }
+
+    private List<String> allowedHosts() {
+        List<String> hosts = new ArrayList<>();
+        for (String text : list("http.allowed-hosts")) {
+            Optional<String> host = HostPort.parseHost(text);
+            check(host.isPresent(), "http.allowed-hosts", "has '" + text + "', which is not a host; " + HOST_RULE);
+            host.ifPresent(name -> hosts.add(name.toLowerCase(Locale.ROOT)));
+        }
+        return hosts;
     }
 
     private RaftSettings raft(long frameBytes) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import com.typesafe.config.Config;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -99,6 +100,44 @@ class AddressSettingsTest {
                         .nativePortForClients(2))
                 .isEqualTo(3);
         assertRejected("client.advertised-native-port", "3");
+    }
+
+    @Test
+    void portLimitsAreRead() {
+        BrokerSettings settings = load(
+                "client.max-connections", "7",
+                "client.max-connections-per-address", "3",
+                "client.idle-timeout", "5 s",
+                "client.receive-timeout", "2 s",
+                "client.receive-memory", "8 MiB",
+                "cluster.receive-timeout", "3 s",
+                "cluster.receive-memory", "16 MiB");
+
+        assertThat(settings.clientListener().limits())
+                .isEqualTo(new BrokerSettings.PortLimits(7, 3, Duration.ofSeconds(5), Duration.ofSeconds(2), 8 << 20));
+        assertThat(settings.cluster().receiveTimeout()).hasSeconds(3);
+        assertThat(settings.cluster().receiveBytesMax()).isEqualTo(16 << 20);
+    }
+
+    @Test
+    void portLimitsThatWouldRejectEveryClientOrALargeFrameAreRejected() {
+        assertRejected("client.max-connections", "0");
+        assertRejected("client.max-connections-per-address", "0");
+        assertRejected("client.idle-timeout", "0");
+        assertRejected("client.receive-timeout", "0");
+        assertRejected("client.receive-memory", "1 MiB");
+        assertRejected("cluster.receive-timeout", "0");
+        assertRejected("cluster.receive-memory", "3 MiB");
+    }
+
+    @Test
+    void allowedHostsAreNormalizedAndHaveNoPort() {
+        assertThat(load().http().allowedHosts()).isEmpty();
+        assertThat(load("http.allowed-hosts", "Queue.Example.org,[fd00::1],lb")
+                        .http()
+                        .allowedHosts())
+                .containsExactly("queue.example.org", "fd00::1", "lb");
+        assertRejected("http.allowed-hosts", "lb:9192");
     }
 
     private static void assertRejected(String key, String value) {
