@@ -8,6 +8,7 @@ import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
+import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.consumer.PartitionReader;
@@ -79,7 +80,7 @@ public final class MillraceClient implements AutoCloseable {
         this.settings = settings;
         this.timers = timers;
         this.random = random;
-        this.connections = new ConnectionPool(channels, executor, timers, random.nextInt());
+        this.connections = new ConnectionPool(channels, settings.transport(), executor, timers, random.nextInt());
         this.caller = new RetryingCaller(settings, connections, timers, random);
         this.onClose = onClose;
     }
@@ -273,6 +274,7 @@ public final class MillraceClient implements AutoCloseable {
         private RetryPolicy retryPolicy = RetryPolicy.DEFAULT;
         private String rack = "";
         private String clusterId = "";
+        private Transport transport = Transport.AUTO;
 
         private Builder() {}
 
@@ -372,6 +374,17 @@ public final class MillraceClient implements AutoCloseable {
         }
 
         /**
+         * Sets the protocol for produce and fetch requests. The default is {@link Transport#AUTO}.
+         *
+         * @param newTransport the protocol, and whether the client may fall back to gRPC
+         * @return this builder
+         */
+        public Builder transport(Transport newTransport) {
+            transport = newTransport;
+            return this;
+        }
+
+        /**
          * Creates the client. It connects when it is first used.
          *
          * @return the client, which the caller must close
@@ -385,7 +398,8 @@ public final class MillraceClient implements AutoCloseable {
                     firstContactTimeout == null ? timeout : firstContactTimeout,
                     METADATA_AGE_MAX,
                     retryPolicy,
-                    rack);
+                    rack,
+                    transport);
             // The pool is unbounded, so that a callback that waits for another call cannot block that call.
             ExecutorService executor = ClientThreads.pool();
             SystemTimers timers = new SystemTimers(executor);

@@ -4,6 +4,7 @@ import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
 import io.millrace.client.common.RetryPolicy;
+import io.millrace.client.common.Transport;
 import io.millrace.client.internal.network.ClientSettings;
 import io.millrace.client.internal.network.Futures;
 import io.millrace.client.internal.util.ClientThreads;
@@ -49,7 +50,8 @@ public final class ClientFixture implements AutoCloseable {
                 Duration.ofSeconds(3),
                 Duration.ofSeconds(10),
                 RetryPolicy.DEFAULT,
-                rack);
+                rack,
+                Transport.GRPC);
         return new MillraceClient(
                 settings,
                 address -> {

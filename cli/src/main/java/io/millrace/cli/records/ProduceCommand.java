@@ -74,18 +74,23 @@ public final class ProduceCommand implements Callable<Integer> {
     private final ConnectionOptions connection = new ConnectionOptions();
 
     @Mixin
+    private final TransportOption transport = new TransportOption();
+
+    @Mixin
     private final TopicArgument topic = new TopicArgument();
 
     @Mixin
     private final CompressionOption compression = new CompressionOption();
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-f", "--file"},
             paramLabel = "FILE",
             description = "Read from this file, or from stdin if it is '-'. Default: stdin.")
     private String file;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-K", "--key-separator"},
             paramLabel = "SEPARATOR",
             description =
@@ -93,7 +98,8 @@ public final class ProduceCommand implements Callable<Integer> {
                             + " Default: no keys.")
     private String keySeparator;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-p", "--partition"},
             paramLabel = "N",
             description =
@@ -151,7 +157,7 @@ public final class ProduceCommand implements Callable<Integer> {
         byte @Nullable [] separator = separator();
         startedNanos = System.nanoTime();
         shownNanos = startedNanos;
-        try (MillraceClient client = connection.client(console);
+        try (MillraceClient client = connection.client(console, transport.value());
                 InputStream in = open();
                 Producer producer = client.newProducer(compression
                         .applyTo(ProducerSettings.DEFAULT)

@@ -2,6 +2,7 @@ package io.millrace.cli.support;
 
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.HostPort;
+import io.millrace.client.common.Transport;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +29,8 @@ public final class ConnectionOptions {
     @Spec(Spec.Target.MIXEE)
     private CommandSpec command;
 
-    @Nullable @Option(
+    @Nullable
+    @Option(
             names = {"-b", "--bootstrap-server"},
             paramLabel = "HOST:PORT[,HOST:PORT]",
             description = "Brokers to connect to first; one reachable broker is enough. Default: the first of"
@@ -58,9 +60,15 @@ public final class ConnectionOptions {
 
     /** Creates a client for these options. It connects lazily. */
     public MillraceClient client(Console console) {
+        return client(console, Transport.AUTO);
+    }
+
+    /** Creates a client that produces and fetches over the given transport. It connects lazily. */
+    public MillraceClient client(Console console, Transport transport) {
         return MillraceClient.builder()
                 .bootstrap(addresses(console))
                 .timeout(timeout)
+                .transport(transport)
                 .firstContactTimeout(timeout.compareTo(FIRST_CONTACT_TIMEOUT) < 0 ? timeout : FIRST_CONTACT_TIMEOUT)
                 .build();
     }

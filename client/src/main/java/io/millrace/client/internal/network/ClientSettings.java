@@ -3,6 +3,7 @@ package io.millrace.client.internal.network;
 import io.millrace.client.MillraceClient;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.RetryPolicy;
+import io.millrace.client.common.Transport;
 import io.millrace.client.internal.util.Durations;
 import java.time.Duration;
 import java.util.List;
@@ -15,7 +16,8 @@ public record ClientSettings(
         Duration firstContactTimeout,
         Duration metadataMaxAge,
         RetryPolicy retryPolicy,
-        String rack) {
+        String rack,
+        Transport transport) {
     public ClientSettings {
         bootstrap = List.copyOf(bootstrap);
         if (bootstrap.isEmpty()) {

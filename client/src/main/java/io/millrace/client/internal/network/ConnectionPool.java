@@ -8,6 +8,7 @@ import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.Transport;
 import io.millrace.client.internal.util.Timers;
 import io.millrace.protocol.v1.FetchRequest;
 import io.millrace.protocol.v1.FetchResponse;
@@ -54,11 +55,15 @@ public final class ConnectionPool implements AutoCloseable {
      * @param firstIndex an arbitrary starting point for the round-robin choice among brokers
      */
     public ConnectionPool(
-            Function<HostPort, ManagedChannel> channelFactory, Executor executor, Timers timers, int firstIndex) {
+            Function<HostPort, ManagedChannel> channelFactory,
+            Transport transport,
+            Executor executor,
+            Timers timers,
+            int firstIndex) {
         this.channelFactory = channelFactory;
         this.executor = executor;
         this.timers = timers;
-        this.transports = new TransportFactory(executor);
+        this.transports = new TransportFactory(transport, executor);
         this.nextIndex = new AtomicInteger(firstIndex & 0xffff);
     }
 

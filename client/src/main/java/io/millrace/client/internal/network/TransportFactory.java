@@ -8,6 +8,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.stub.ClientCalls;
 import io.grpc.stub.StreamObserver;
 import io.millrace.client.common.HostPort;
+import io.millrace.client.common.Transport;
 import io.millrace.protocol.net.EventLoop;
 import io.millrace.protocol.v1.GetNativeEndpointRequest;
 import io.millrace.protocol.v1.GetNativeEndpointResponse;
@@ -48,6 +49,7 @@ public final class TransportFactory implements AutoCloseable {
     /** The size limit of one response from a broker. */
     public static final int RESPONSE_BYTES_MAX = 64 * 1024 * 1024;
 
+    private final Transport mode;
     private final Executor executor;
 
     /** When connecting to each broker's native port last timed out. */
@@ -57,7 +59,8 @@ public final class TransportFactory implements AutoCloseable {
     private boolean closed;
 
     /** Creates a factory that runs blocking tasks, such as DNS lookups, on the given executor. */
-    TransportFactory(Executor executor) {
+    TransportFactory(Transport mode, Executor executor) {
+        this.mode = mode;
         this.executor = executor;
     }
 
@@ -75,7 +78,7 @@ public final class TransportFactory implements AutoCloseable {
             Parser<InT> parser,
             StreamObserver<InT> responses) {
         Long timedOutAt = connectTimedOutAtNanos.get(broker);
-        if (timedOutAt != null && System.nanoTime() - timedOutAt < SKIP_NATIVE_NANOS) {
+        if (mode == Transport.GRPC || (timedOutAt != null && System.nanoTime() - timedOutAt < SKIP_NATIVE_NANOS)) {
             return CompletableFuture.completedFuture(new GrpcTransport<>(method, channel, responses));
         }
         return lookUpNativeEndpoint(channel)

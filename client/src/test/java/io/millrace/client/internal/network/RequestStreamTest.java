@@ -16,6 +16,7 @@ import io.millrace.client.FakeCluster;
 import io.millrace.client.common.ErrorCode;
 import io.millrace.client.common.HostPort;
 import io.millrace.client.common.MillraceException;
+import io.millrace.client.common.Transport;
 import io.millrace.client.internal.util.ClientThreads;
 import io.millrace.protocol.v1.ErrorReason;
 import io.millrace.protocol.v1.FetchRequest;
@@ -62,7 +63,7 @@ class RequestStreamTest {
     private final CountDownLatch cancelled = new CountDownLatch(1);
     private final boolean nativeProtocol;
     private volatile String identity = "";
-    private final TransportFactory transports = new TransportFactory(threads);
+    private final TransportFactory transports = new TransportFactory(Transport.AUTO, threads);
     private FakeNativeServer nativeServer;
     private Server server;
     private ManagedChannel channel;
