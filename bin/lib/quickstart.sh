@@ -17,8 +17,11 @@ stop                 Stop the brokers. The data is kept for the next start.
   --data-dir DIR         for data, configuration and logs; default: $STATE_DIR/data
   --base-port N          client ports N, N+1, ...; default: 9092      (\$MILLRACE_QUICKSTART_BASE_PORT)
   --http-base-port N     HTTP ports N, N+1, ...; default: 9192        (\$MILLRACE_QUICKSTART_HTTP_BASE_PORT)
-  --cluster-base-port N  ports between brokers; default: 9292         (\$MILLRACE_QUICKSTART_CLUSTER_BASE_PORT)
+  --cluster-base-port N  cluster ports N, N+1, ...; default: 9292     (\$MILLRACE_QUICKSTART_CLUSTER_BASE_PORT)
+                         The replication ports are N+$BROKERS_MAX, N+$((BROKERS_MAX + 1)), ...
   --timeout TIME         how long to wait until the cluster is ready; default: 120s
+
+A data directory keeps its ports until you give other ones.
 EOF
 }
 
@@ -32,6 +35,7 @@ usage_error() {
 client_port() { echo $((base_port + $1 - 1)); }
 http_port() { echo $((http_base_port + $1 - 1)); }
 cluster_port() { echo $((cluster_base_port + $1 - 1)); }
+replication_port() { echo $((cluster_base_port + BROKERS_MAX + $1 - 1)); }
 broker_dir() { echo "$data_dir/broker-$1"; }
 config_file() { echo "$(broker_dir "$1")/broker.conf"; }
 pid_file() { echo "$(broker_dir "$1")/broker.pid"; }
@@ -107,12 +111,17 @@ port_is_taken() {
 
 # Runs before any broker starts, so that a port conflict gives one clear error.
 check_ports() {
-  local id failed=""
+  local id twice failed=""
+  twice="$(for id in $BROKER_IDS; do
+    client_port "$id" && http_port "$id" && cluster_port "$id" && replication_port "$id"
+  done | sort -n | uniq -d | sed -n 1p)"
+  [ -z "$twice" ] || usage_error "port $twice would be used twice; choose base ports that are at least 10 apart"
   for id in $BROKER_IDS; do
     running_pid "$id" >/dev/null && continue
     check_port "$(client_port "$id")" --base-port || failed=yes
     check_port "$(http_port "$id")" --http-base-port || failed=yes
     check_port "$(cluster_port "$id")" --cluster-base-port || failed=yes
+    check_port "$(replication_port "$id")" --cluster-base-port || failed=yes
   done
   [ -z "$failed" ] || exit 1
 }
@@ -143,6 +152,7 @@ millrace {
     name = "quickstart"
     host = "127.0.0.1"
     port = $(cluster_port "$id")
+    replication-port = $(replication_port "$id")
     seeds = [${seeds#, }]
     metadata-voters = $voters
   }
@@ -165,7 +175,7 @@ millrace {
   broker-id = 1
   data-dir = $(quoted "$dir/data")
   cluster {
-    name = "class-archive", host = "127.0.0.1", port = $(cluster_port 1)
+    name = "class-archive", host = "127.0.0.1", port = $(cluster_port 1), replication-port = $(replication_port 1)
     seeds = ["127.0.0.1:$(http_port 1)"], metadata-voters = [1], bootstrap-delay = 0
   }
   client { host = "127.0.0.1", port = $(client_port 1) }
@@ -395,15 +405,12 @@ has_current_context() {
 }
 
 print_next_steps() {
-  local id option="" where="" ports="" millrace
+  local id option="" where="" millrace
   millrace="$(printf %q "$0")"
   if [ -n "${MILLRACE_BOOTSTRAP:-}" ] || has_current_context || [ "$(default_quickstart)" != "$data_dir" ]; then
     option=" --bootstrap-server $(bootstrap)"
   fi
   [ "$data_dir" = "$STATE_DIR/data" ] || where=" --data-dir $(printf %q "$data_dir")"
-  [ "$base_port" = 9092 ] || ports=" --base-port $base_port"
-  [ "$http_base_port" = 9192 ] || ports="$ports --http-base-port $http_base_port"
-  [ "$cluster_base_port" = 9292 ] || ports="$ports --cluster-base-port $cluster_base_port"
   echo
   echo "HTTP, on each broker:"
   for id in $BROKER_IDS; do
@@ -411,7 +418,7 @@ print_next_steps() {
   done
   # A write waits for the new leader. Until the election, 'describe' would still show the killed broker.
   local describe="$millrace topic describe $TOPIC$option" write="echo hello | $millrace produce $TOPIC$option"
-  local third="$millrace quickstart --brokers 3$where$ports      # grows it into a fault-tolerant cluster"
+  local third="$millrace quickstart --brokers 3$where      # grows it into a fault-tolerant cluster"
   [ "$brokers" -lt 3 ] || third="$describe; kill -9 \$(cat $(printf %q "$(pid_file 1)")); $write; $describe"
   cat <<EOF
 
@@ -465,14 +472,21 @@ quickstart_status() {
 
 # Reads a port from a broker's configuration, which may differ from the current options.
 configured_port() {
-  sed -n "s/^  $2 {.*port = \([0-9]*\).*/\1/p" "$(config_file "$1")"
+  sed -n "/^  $2 {/,\$s/.* port = \([0-9]*\).*/\1/p" "$(config_file "$1")" | sed -n 1p
+}
+
+# The base port of a section (client, http or cluster) in the data directory, or the given default if there is none.
+previous_base_port() {
+  local port=""
+  [ "$existing" -eq 0 ] || port="$(configured_port "$existing" "$1")"
+  if [ -n "$port" ]; then echo $((port - existing + 1)); else echo "$2"; fi
 }
 
 quickstart() {
   local action=start option
-  base_port="${MILLRACE_QUICKSTART_BASE_PORT:-9092}"
-  http_base_port="${MILLRACE_QUICKSTART_HTTP_BASE_PORT:-9192}"
-  cluster_base_port="${MILLRACE_QUICKSTART_CLUSTER_BASE_PORT:-9292}"
+  base_port="${MILLRACE_QUICKSTART_BASE_PORT:-}"
+  http_base_port="${MILLRACE_QUICKSTART_HTTP_BASE_PORT:-}"
+  cluster_base_port="${MILLRACE_QUICKSTART_CLUSTER_BASE_PORT:-}"
   data_dir="${MILLRACE_QUICKSTART_DATA_DIR:-$STATE_DIR/data}"
   file="$MILLRACE_HOME/README.md"
   ready_timeout=120s
@@ -516,14 +530,17 @@ quickstart() {
     esac
     shift 2
   done
+  if [ -d "$data_dir" ]; then data_dir="$(cd "$data_dir" && pwd -P)"; fi
+  existing="$(existing_brokers)"
+  base_port="${base_port:-$(previous_base_port client 9092)}"
+  http_base_port="${http_base_port:-$(previous_base_port http 9192)}"
+  cluster_base_port="${cluster_base_port:-$(previous_base_port cluster 9292)}"
   for option in "$base_port" "$http_base_port" "$cluster_base_port"; do
     case "$option" in
       '' | *[!0-9]* | ??????*) usage_error "'$option' is not a port" ;;
     esac
-    if [ "$option" -lt 1 ] || [ "$option" -gt 65531 ]; then usage_error "'$option' is not a port from 1 to 65531"; fi
+    if [ "$option" -lt 1 ] || [ "$option" -gt 65526 ]; then usage_error "'$option' is not a port from 1 to 65526"; fi
   done
-  if [ -d "$data_dir" ]; then data_dir="$(cd "$data_dir" && pwd -P)"; fi
-  existing="$(existing_brokers)"
   if [ -z "$brokers" ] || [ "$action" != start ]; then brokers=$((existing > 0 ? existing : 3)); fi
   if [ "$brokers" -lt "$existing" ]; then
     usage_error "--brokers is $brokers, but $data_dir has $existing brokers; use $existing or more, or another --data-dir"

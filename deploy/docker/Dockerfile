@@ -17,8 +17,8 @@ USER millrace
 VOLUME /data
 ENV MILLRACE_DATA_DIR=/data \
     MILLRACE_LOG_FORMAT=json
-# The client, HTTP and cluster ports.
-EXPOSE 9092 9192 2551
+# The client, HTTP, cluster and replication ports.
+EXPOSE 9092 9192 2551 2651
 # bin/millrace replaces itself with the JVM, so the broker receives signals.
 ENTRYPOINT ["/opt/millrace/bin/millrace"]
 CMD ["broker", "start"]

@@ -17,6 +17,7 @@ spec:
     - {name: client, port: 9092}
     - {name: http, port: 9192}
     - {name: cluster, port: 2551}
+    - {name: replication, port: 2651}
 ---
 # The bootstrap address for clients. Any broker accepts any request and returns the addresses of the others.
 apiVersion: v1
@@ -103,6 +104,7 @@ spec:
             - {name: client, containerPort: 9092}
             - {name: http, containerPort: 9192}
             - {name: cluster, containerPort: 2551}
+            - {name: replication, containerPort: 2651}
           # Log recovery can take a long time. During recovery the broker is alive but not ready.
           startupProbe:
             httpGet: {path: /alive, port: http}

@@ -8,8 +8,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.UnknownHostException;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.LinkedHashSet;
+import java.util.Set;
 
 /**
  * A startup check that reports all unavailable ports together with their settings. Akka would report only the first
@@ -19,26 +19,16 @@ final class PortCheck {
     private PortCheck() {}
 
     static void check(BrokerSettings settings) {
-        List<String> problems = new ArrayList<>();
-        HostPort cluster = settings.cluster().address();
-        HostPort bind = settings.cluster().bind();
-        check(
-                bind.host().equals(cluster.host()) ? "millrace.cluster.host" : "millrace.cluster.bind-host",
-                bind.port() == cluster.port() ? "millrace.cluster.port" : "millrace.cluster.bind-port",
-                bind,
-                problems);
-        check(
-                "millrace.client.host",
-                "millrace.client.port",
-                settings.clientListener().address(),
-                problems);
-        check("millrace.http.host", "millrace.http.port", settings.http().address(), problems);
+        Set<String> problems = new LinkedHashSet<>(); // the two cluster ports share a host
+        for (BrokerSettings.ListenAddress listen : settings.listenAddresses()) {
+            check("millrace." + listen.hostKey(), "millrace." + listen.portKey(), listen.address(), problems);
+        }
         if (!problems.isEmpty()) {
             throw new StartupException(String.join("\n", problems));
         }
     }
 
-    private static void check(String hostSetting, String portSetting, HostPort address, List<String> problems) {
+    private static void check(String hostSetting, String portSetting, HostPort address, Set<String> problems) {
         String setting = hostSetting;
         try {
             InetAddress host = InetAddress.getByName(address.host());

@@ -29,6 +29,8 @@ import io.millrace.protocol.v1.Record;
 import io.millrace.protocol.v1.Records;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -264,6 +266,24 @@ class BrokerLifecycleTest {
             assertThat(listed.getPort()).isEqualTo(1);
             assertThat(listed.getHttpPort()).isEqualTo(2);
             assertThat(nativeEndpoint.getPort()).isZero();
+        }
+    }
+
+    @Test
+    void allPortsInUseAreReportedTogether() throws Exception {
+        try (ServerSocket replication = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                ServerSocket http = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            BrokerSettings settings = TestBroker.settings(
+                    directory,
+                    Map.of(
+                            "millrace.cluster.replication-port", Integer.toString(replication.getLocalPort()),
+                            "millrace.http.port", Integer.toString(http.getLocalPort())));
+
+            assertThatThrownBy(() -> PortCheck.check(settings))
+                    .hasMessageContainingAll(
+                            "millrace.cluster.replication-port: cannot listen on 127.0.0.1:"
+                                    + replication.getLocalPort(),
+                            "millrace.http.port: cannot listen on 127.0.0.1:" + http.getLocalPort());
         }
     }
 

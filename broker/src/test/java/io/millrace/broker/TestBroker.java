@@ -72,7 +72,7 @@ final class TestBroker implements AutoCloseable {
     }
 
     static BrokerSettings settings(Path directory, Map<String, String> overrides) throws IOException {
-        List<Integer> ports = freePorts(3);
+        List<Integer> ports = freePorts(4);
         Map<String, String> all = new HashMap<>(Map.of(
                 "millrace.data-dir",
                 directory.toString(),
@@ -83,7 +83,9 @@ final class TestBroker implements AutoCloseable {
                 "millrace.client.port",
                 ports.get(1).toString(),
                 "millrace.http.port",
-                ports.get(2).toString()));
+                ports.get(2).toString(),
+                "millrace.cluster.replication-port",
+                ports.get(3).toString()));
         all.putAll(overrides);
         return SettingsLoader.load(Optional.empty(), Map.of(), all);
     }

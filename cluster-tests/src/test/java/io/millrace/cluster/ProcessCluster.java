@@ -49,6 +49,8 @@ public final class ProcessCluster implements AutoCloseable {
 
     private static final int PORT_MAX = 9_000;
 
+    private static final int PORTS_PER_BROKER = 4;
+
     /** The ports allocated to any cluster in this JVM, because two clusters may start at the same time. */
     private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
 
@@ -66,6 +68,7 @@ public final class ProcessCluster implements AutoCloseable {
     private final int[] clientPorts;
     private final List<String> http;
     private final int[] clusterPorts;
+    private final int[] replicationPorts;
     private final Map<Integer, Process> brokers = new ConcurrentHashMap<>();
     private final List<Process> processes = new ArrayList<>();
     private final HttpClient httpClient =
@@ -81,7 +84,7 @@ public final class ProcessCluster implements AutoCloseable {
      * @param more returns additional configuration for each broker
      */
     public ProcessCluster(Path directory, int size, IntFunction<String> more) throws IOException {
-        this(directory, freePorts(3 * size), id -> "127.0.0.1", more);
+        this(directory, freePorts(PORTS_PER_BROKER * size), id -> "127.0.0.1", more);
     }
 
     /**
@@ -92,7 +95,7 @@ public final class ProcessCluster implements AutoCloseable {
      */
     static ProcessCluster onOneHttpPort(Path directory, int size, int port, IntFunction<String> more)
             throws IOException {
-        int[] ports = freePorts(3 * size);
+        int[] ports = freePorts(PORTS_PER_BROKER * size);
         Arrays.fill(ports, 0, size, port);
         return new ProcessCluster(directory, ports, id -> "127.0.0." + id, more);
     }
@@ -100,18 +103,19 @@ public final class ProcessCluster implements AutoCloseable {
     /**
      * Creates the configuration files.
      *
-     * @param ports all HTTP ports, then all client ports, then all cluster ports
+     * @param ports all HTTP ports, then all client ports, all cluster ports and all replication ports
      */
     private ProcessCluster(Path directory, int[] ports, IntFunction<String> httpHost, IntFunction<String> more)
             throws IOException {
         this.directory = directory;
-        this.size = ports.length / 3;
+        this.size = ports.length / PORTS_PER_BROKER;
         this.more = more;
         this.http = IntStream.range(0, size)
                 .mapToObj(i -> httpHost.apply(i + 1) + ":" + ports[i])
                 .toList();
         this.clientPorts = Arrays.copyOfRange(ports, size, 2 * size);
         this.clusterPorts = Arrays.copyOfRange(ports, 2 * size, 3 * size);
+        this.replicationPorts = Arrays.copyOfRange(ports, 3 * size, 4 * size);
         // In an even split, the half with the lowest address survives. Sorting gives that address to broker 1.
         Arrays.sort(clusterPorts);
         for (int id = 1; id <= size; id++) {
@@ -158,6 +162,7 @@ public final class ProcessCluster implements AutoCloseable {
                   broker-id = %d
                   data-dir = "%s"
                   cluster { name = "test", host = "127.0.0.1", port = %d, seeds = [%s], metadata-voters = [%s] }
+                  cluster.replication-port = %d
                   client { host = "127.0.0.1", port = %d }
                   http { host = "%s", port = %s }
                 }
@@ -168,6 +173,7 @@ public final class ProcessCluster implements AutoCloseable {
                                 clusterPorts[id - 1],
                                 seeds,
                                 voters,
+                                replicationPorts[id - 1],
                                 clientPorts[id - 1],
                                 address[0],
                                 address[1])
@@ -206,6 +212,11 @@ public final class ProcessCluster implements AutoCloseable {
         return IntStream.range(0, size)
                 .mapToObj(i -> "127.0.0.1:" + clientPorts[i])
                 .toList();
+    }
+
+    /** Returns the port on 127.0.0.1 on which a broker receives Raft messages, unless its configuration overrides it. */
+    public int replicationPort(int id) {
+        return replicationPorts[id - 1];
     }
 
     /** Returns a new client with default settings. */

@@ -113,6 +113,25 @@ class QuickstartBootstrapTest {
         assertThat(shell(DESCRIBE)).containsExactly("127.0.0.1:802,127.0.0.1:803");
     }
 
+    @Test
+    void secondRunKeepsThePortsOfTheFirstUnlessTheyAreGivenAgain() throws Exception {
+        quickstart("data", 701);
+        shell("bin/millrace quickstart stop; bin/millrace quickstart --brokers 4 --http-base-port 811");
+
+        assertThat(shell(DESCRIBE)).containsExactly(FIRST + ",127.0.0.1:704");
+        assertThat(home.resolve("data/broker-4/broker.conf"))
+                .content()
+                .contains(" port = 724", "replication-port = 729", "port = 814");
+    }
+
+    @Test
+    void overlappingPortRangesAreRejected() throws Exception {
+        assertThat(shell("! bin/millrace quickstart --base-port 726 --http-base-port 711 --cluster-base-port 721"))
+                .singleElement()
+                .asString()
+                .contains("port 726 would be used twice");
+    }
+
     private List<String> quickstart(String dataDir, int basePort) throws Exception {
         return shell(
                 "bin/millrace quickstart --data-dir \"%s\" --base-port %d --http-base-port %d --cluster-base-port %d"

@@ -116,7 +116,7 @@ class StartupFailureTest {
     }
 
     private static Path configuration(String name, int id, String seeds, String voters, Path data) throws IOException {
-        int[] ports = ProcessCluster.freePorts(3);
+        int[] ports = ProcessCluster.freePorts(4);
         return Files.writeString(
                 directory.resolve(name + ".conf"),
                 """
@@ -126,17 +126,19 @@ class StartupFailureTest {
                   cluster { name = "test", port = %d, seeds = %s, metadata-voters = %s }
                   client.port = %d
                   http.port = %d
+                  cluster.replication-port = %d
                 }
                 """
-                        .formatted(id, data, ports[0], seeds, voters, ports[1], ports[2]));
+                        .formatted(id, data, ports[0], seeds, voters, ports[1], ports[2], ports[3]));
     }
 
     private static List<String> onFreePorts() throws IOException {
-        int[] ports = ProcessCluster.freePorts(3);
+        int[] ports = ProcessCluster.freePorts(4);
         List<String> overrides = new ArrayList<>();
         overrides.add("-Dmillrace.cluster.port=" + ports[0]);
         overrides.add("-Dmillrace.client.port=" + ports[1]);
         overrides.add("-Dmillrace.http.port=" + ports[2]);
+        overrides.add("-Dmillrace.cluster.replication-port=" + ports[3]);
         return overrides;
     }
 }

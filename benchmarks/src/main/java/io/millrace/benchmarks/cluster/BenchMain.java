@@ -125,7 +125,7 @@ final class BenchMain implements Callable<Integer> {
                     "A smoke test: one run of 5 s per scenario with a short warm-up. The numbers are not meaningful.")
     private boolean quick;
 
-    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+39. Default: 9692.")
+    @Option(names = "--base-port", paramLabel = "N", description = "The servers use ports N to N+79. Default: 9692.")
     private int basePort = 9_692;
 
     @SuppressWarnings("NullAway.Init") // Set by picocli.

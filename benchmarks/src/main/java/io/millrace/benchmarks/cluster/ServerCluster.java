@@ -9,7 +9,7 @@ interface ServerCluster extends AutoCloseable {
     int COUNT = 3;
 
     /** The number of ports reserved for each cluster. */
-    int PORTS = 10;
+    int PORTS = 20;
 
     /**
      * Checks whether the servers can be started on this machine.

@@ -79,6 +79,23 @@ public record BrokerSettings(
                 || port == http.address().port();
     }
 
+    /** Returns the four addresses that the broker listens on. */
+    public List<ListenAddress> listenAddresses() {
+        String host = cluster.bind().host().equals(cluster.address().host()) ? "cluster.host" : "cluster.bind-host";
+        String port = cluster.bind().port() == cluster.address().port() ? "cluster.port" : "cluster.bind-port";
+        String replicationPort = cluster.bindReplicationPort() == cluster.replicationPort()
+                ? "cluster.replication-port"
+                : "cluster.bind-replication-port";
+        return List.of(
+                new ListenAddress(host, port, cluster.bind()),
+                new ListenAddress(host, replicationPort, cluster.replicationBind()),
+                new ListenAddress("client.host", "client.port", clientListener.address()),
+                new ListenAddress("http.host", "http.port", http.address()));
+    }
+
+    /** An address that the broker listens on, with the keys of the settings (below {@code millrace}) that define it. */
+    public record ListenAddress(String hostKey, String portKey, HostPort address) {}
+
     /** The format of log lines. */
     public enum LogFormat {
         TEXT,
@@ -90,7 +107,7 @@ public record BrokerSettings(
      *
      * @param address the address at which other brokers reach this one
      * @param bind the address to listen on; differs from {@code address} only behind port forwarding
-     * @param replicationPort the port to which other brokers send Raft messages; 0 for any free port
+     * @param replicationPort the port to which other brokers send Raft messages
      * @param bindReplicationPort the port to listen on for Raft messages, on the host of {@code bind}
      * @param receiveBytesMax the limit on the total size of partly received frames on the replication port
      * @param receiveTimeout the deadline of a partly received frame, and of a new connection's handshake
@@ -117,6 +134,11 @@ public record BrokerSettings(
         public Cluster {
             seeds = List.copyOf(seeds);
             metadataVoters = Set.copyOf(metadataVoters);
+        }
+
+        /** Returns the address to listen on for Raft messages. */
+        public HostPort replicationBind() {
+            return new HostPort(bind.host(), bindReplicationPort);
         }
     }
 

@@ -45,6 +45,11 @@ public record HostPort(String host, int port) {
         }
     }
 
+    /** Whether one process cannot listen on both addresses. Host names are compared as text, without a DNS lookup. */
+    boolean overlaps(HostPort other) {
+        return port == other.port && (host.equals(other.host) || isWildcard(host) || isWildcard(other.host));
+    }
+
     @Override
     public String toString() {
         return uriHost(host) + ":" + port;

@@ -38,6 +38,13 @@ public final class SettingsLoader {
     private static final Pattern NOT_A_SETTING =
             Pattern.compile("MILLRACE_(HOME|JAVA_OPTS|CLASSPATH|SKIP_BUILD|BOOTSTRAP|QUICKSTART_.*)");
 
+    /** Settings of earlier versions, with the action that the operator must take. */
+    private static final Map<String, String> REMOVED = Map.of(
+            "millrace.client.native-port",
+            "the native protocol now uses millrace.client.port; delete the setting and close the old port",
+            "millrace.client.advertised-native-port",
+            "the native protocol now uses millrace.client.advertised-port; delete the setting and its port mapping");
+
     private static final long SMALL_HEAP_BYTES = 768L << 20;
     /** The value of both {@code receive-memory} settings in reference.conf. */
     private static final long RECEIVE_BYTES_DEFAULT = 64L << 20;
@@ -194,7 +201,11 @@ public final class SettingsLoader {
             String origin = ORIGIN_ENVIRONMENT + variable;
             String key = keyOf.get(variable);
             if (key == null) {
-                problems.add("unknown " + origin + didYouMean(variable, keyOf.keySet()));
+                problems.add(REMOVED.keySet().stream()
+                        .filter(removed -> variableOf(removed).equals(variable))
+                        .findFirst()
+                        .map(removed -> unknown(removed, origin))
+                        .orElseGet(() -> "unknown " + origin + didYouMean(variable, keyOf.keySet())));
             } else {
                 config = config.withValue(key, parse(known.get(key), entry.getValue(), origin));
             }
@@ -246,6 +257,9 @@ public final class SettingsLoader {
     }
 
     private String unknown(String key, String origin) {
+        if (REMOVED.containsKey(key)) {
+            return key + " has been removed: " + REMOVED.get(key) + " (" + origin + ")";
+        }
         return "unknown setting " + key + " (" + origin + ")" + didYouMean(key, known.keySet());
     }
 

@@ -20,7 +20,6 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -88,7 +87,6 @@ final class SettingsReader {
                 httpAddress, advertised("http", httpAddress), !flag("http.read-only"), allowedHosts());
         cluster.seedsDns()
                 .ifPresent(dns -> checkDiscoverable(dns, http.advertised().port()));
-        checkPortsDiffer(cluster.bind(), clientListener.address(), httpAddress);
         Path dataDir = path("data-dir").orElseGet(() -> {
             problem("data-dir", "is empty");
             return Path.of(".");
@@ -135,6 +133,7 @@ final class SettingsReader {
                         quorumSize()),
                 reassignmentThrottle(),
                 ConfigFactory.empty());
+        checkPortsDiffer(settings.listenAddresses());
         return problems.isEmpty() ? AkkaOverlay.applyTo(settings, all) : settings;
     }
 
@@ -226,7 +225,7 @@ final class SettingsReader {
         int bindPort = intBetween("cluster.bind-port", 0, 65_535);
         HostPort bind =
                 new HostPort(bindHost.isEmpty() ? address.host() : bindHost, bindPort == 0 ? address.port() : bindPort);
-        int replicationPort = intBetween("cluster.replication-port", 0, 65_535);
+        int replicationPort = intBetween("cluster.replication-port", 1, 65_535);
         int bindReplicationPort = intBetween("cluster.bind-replication-port", 0, 65_535);
         long receiveBytes = bytesBetween("cluster.receive-memory", KIB, 1L << 40);
         check(
@@ -436,11 +435,18 @@ final class SettingsReader {
                 flag("deduplication"));
     }
 
-    private void checkPortsDiffer(HostPort cluster, HostPort client, HostPort http) {
-        Set<HostPort> seen = new HashSet<>();
-        seen.add(cluster);
-        check(seen.add(client), "client.port", "is " + client + ", which millrace.cluster already uses");
-        check(seen.add(http), "http.port", "is " + http + ", which another setting already uses");
+    private void checkPortsDiffer(List<BrokerSettings.ListenAddress> addresses) {
+        for (int i = 0; i < addresses.size(); i++) {
+            BrokerSettings.ListenAddress listen = addresses.get(i);
+            for (BrokerSettings.ListenAddress earlier : addresses.subList(0, i)) {
+                // An invalid port was replaced with 1, and has already been reported.
+                check(
+                        listen.address().port() == 1 || !listen.address().overlaps(earlier.address()),
+                        listen.portKey(),
+                        "is " + listen.address().port() + ", which millrace." + earlier.portKey()
+                                + " already uses; a broker needs four different ports");
+            }
+        }
     }
 
     private HostPort hostPort(String section) {

@@ -103,6 +103,21 @@ class AddressSettingsTest {
     }
 
     @Test
+    void replicationPortIsFixed() {
+        assertThat(load().cluster().replicationBind()).hasToString("127.0.0.1:2651");
+        assertRejected("cluster.replication-port", "0");
+    }
+
+    @Test
+    void portMayBeSharedOnlyBetweenDifferentHosts() {
+        assertThat(load("http.host", "127.0.0.2", "http.port", "2651").listenAddresses())
+                .hasSize(4);
+        assertThatExceptionOfType(InvalidSettingsException.class)
+                .isThrownBy(() -> load("cluster.bind-host", "0.0.0.0", "http.port", "2651"))
+                .withMessageContaining("millrace.http.port is 2651, which millrace.cluster.replication-port");
+    }
+
+    @Test
     void portLimitsAreRead() {
         BrokerSettings settings = load(
                 "client.max-connections", "7",
