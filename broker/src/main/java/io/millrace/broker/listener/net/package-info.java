@@ -1,5 +1,16 @@
 /**
- * Limits on inbound connections, for all of the broker's ports. Start with {@code ConnectionLimits}.
+ * The client port, and the limits on the inbound connections of all ports. Start with {@code ClientListener}.
+ *
+ * <pre>
+ *  ClientListener ──▶ ClientConnectionRegistry ──▶ ProtocolDetector ──▶ ClientProtocol
+ *  accepts            connection limits            first four bytes     gRPC or native
+ * </pre>
+ *
+ * <p>A protocol gets a {@code ClientConnection}, which closes the connection if the handshake is late or if it is idle.
+ * The protocol itself must charge the bytes that it buffers to the connection's {@code ReceiveMemoryPool}, and must
+ * give each partly received frame a deadline.
+ *
+ * <p>{@code ConnectionLimits} divides the file descriptors among the ports.
  */
 @NullMarked
 package io.millrace.broker.listener.net;

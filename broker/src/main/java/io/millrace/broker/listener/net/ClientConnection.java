@@ -1,0 +1,150 @@
+package io.millrace.broker.listener.net;
+
+import io.millrace.broker.config.BrokerSettings.PortLimits;
+import io.millrace.partition.net.EventLoops;
+import io.millrace.partition.net.ReceiveMemoryPool;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One connection to the client port, as its protocol sees it. It enforces the handshake deadline and the idle timeout.
+ *
+ * <p>The accessors and {@link #close} are thread-safe. Call the other methods on the connection's event loop.
+ */
+public final class ClientConnection {
+    private final Channel channel;
+    private final InetSocketAddress remoteAddress;
+    private final String id;
+    private final ClientConnectionRegistry registry;
+    private final PortLimits limits;
+
+    private @Nullable Future<?> timer;
+    private boolean handshakeCompleted;
+    private boolean used;
+    private boolean closing;
+    private int requestsInFlight;
+    private long idleSinceNanos;
+
+    ClientConnection(Channel channel, InetSocketAddress remoteAddress, ClientConnectionRegistry registry) {
+        this.channel = channel;
+        this.remoteAddress = remoteAddress;
+        this.id = remoteAddress.getAddress().getHostAddress() + ":" + remoteAddress.getPort();
+        this.registry = registry;
+        this.limits = registry.limits();
+    }
+
+    public InetSocketAddress remoteAddress() {
+        return remoteAddress;
+    }
+
+    /** Returns the client's address and port, which identify the connection in logs and in memory accounting. */
+    public String id() {
+        return id;
+    }
+
+    /** Returns the pool for partly received frames, which all connections of the port share. */
+    public ReceiveMemoryPool receiveMemory() {
+        return registry.receiveMemory();
+    }
+
+    /** Returns the deadline of a partly received frame. */
+    public Duration receiveTimeout() {
+        return limits.receiveTimeout();
+    }
+
+    public Duration idleTimeout() {
+        return limits.idleTimeout();
+    }
+
+    /** Replaces the handshake deadline with the idle timeout. The first request has the same effect. */
+    public void handshakeCompleted() {
+        if (!handshakeCompleted) {
+            handshakeCompleted = true;
+            idleSinceNanos = nowNanos();
+            schedule(limits.idleTimeout().toNanos());
+        }
+    }
+
+    /** Records the start of a request or stream. The connection is not idle until {@link #requestFinished}. */
+    public void requestStarted() {
+        requestsInFlight++;
+        if (!used) {
+            used = true;
+            handshakeCompleted();
+            registry.markUsed(this);
+        }
+    }
+
+    public void requestFinished() {
+        if (--requestsInFlight == 0) {
+            idleSinceNanos = nowNanos();
+        }
+    }
+
+    /**
+     * Closes the connection without waiting for unsent data. The first call is counted and logged.
+     *
+     * @param detail what happened, for the log; text from the client must already be escaped
+     */
+    public void close(CloseCause cause, String detail) {
+        EventLoops.run(channel.eventLoop(), () -> {
+            if (closing || !channel.isOpen()) {
+                return;
+            }
+            closing = true;
+            registry.recordClose(this, cause, detail);
+            // The first close lets the protocol notify the client. The second one bypasses a handler that delays it.
+            var unused = channel.close();
+            ChannelHandlerContext first = channel.pipeline().firstContext();
+            if (first != null) {
+                var unusedToo = first.close();
+            }
+        });
+    }
+
+    void start() {
+        schedule(limits.receiveTimeout().toNanos());
+        var unused = channel.closeFuture().addListener(closed -> cancelTimer());
+    }
+
+    private void onTimer() {
+        if (!handshakeCompleted) {
+            close(
+                    CloseCause.HANDSHAKE_TIMEOUT,
+                    "no handshake within " + limits.receiveTimeout().toMillis()
+                            + " ms (millrace.client.receive-timeout)");
+            return;
+        }
+        long idleNanos = requestsInFlight > 0 ? 0 : nowNanos() - idleSinceNanos;
+        long remainingNanos = limits.idleTimeout().toNanos() - idleNanos;
+        if (remainingNanos > 0) {
+            schedule(remainingNanos);
+        } else {
+            close(
+                    CloseCause.IDLE_TIMEOUT,
+                    "no request for " + limits.idleTimeout().toSeconds() + " s (millrace.client.idle-timeout)");
+        }
+    }
+
+    private void schedule(long delayNanos) {
+        cancelTimer();
+        if (channel.isOpen()) {
+            timer = channel.eventLoop().schedule(this::onTimer, delayNanos, TimeUnit.NANOSECONDS);
+        }
+    }
+
+    private void cancelTimer() {
+        if (timer != null) {
+            timer.cancel(false);
+        }
+    }
+
+    private long nowNanos() {
+        return channel.eventLoop().ticker().nanoTime();
+    }
+}

@@ -1,0 +1,122 @@
+package io.millrace.broker.listener.net;
+
+import io.millrace.partition.net.EventLoops;
+import io.netty.bootstrap.ServerBootstrap;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.socket.SocketChannel;
+import io.netty.channel.socket.nio.NioServerSocketChannel;
+import java.io.Closeable;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** The Netty server of the client port, which serves several {@link ClientProtocol protocols}. Thread-safe. */
+public final class ClientListener implements Closeable {
+    /** The event loops only move bytes. Most cores are left to the threads that handle the requests. */
+    private static final int CORES_PER_EVENT_LOOP = 4;
+
+    private static final int ACCEPT_BACKLOG = 1_024;
+    private static final long CLOSE_TIMEOUT_SECONDS = 1;
+
+    private final ClientConnectionRegistry connections;
+    private final EventLoopGroup loops = EventLoops.create(
+            "client-io", Math.max(1, Runtime.getRuntime().availableProcessors() / CORES_PER_EVENT_LOOP));
+
+    private List<ClientProtocol> protocols = List.of();
+    private @Nullable Channel serverChannel;
+    private @Nullable CompletableFuture<Void> drained;
+
+    /** Creates a listener that is not bound yet. */
+    public ClientListener(ClientConnectionRegistry connections) {
+        this.connections = connections;
+    }
+
+    public ClientConnectionRegistry connections() {
+        return connections;
+    }
+
+    /**
+     * Opens the port. Call it once.
+     *
+     * @return a stage with the bound address, which fails if the port is unavailable
+     */
+    public synchronized CompletionStage<InetSocketAddress> bind(
+            InetSocketAddress address, List<ClientProtocol> served) {
+        protocols = List.copyOf(served);
+        ChannelFuture binding = new ServerBootstrap()
+                .group(loops)
+                .channel(NioServerSocketChannel.class)
+                .option(ChannelOption.SO_REUSEADDR, true)
+                .option(ChannelOption.SO_BACKLOG, ACCEPT_BACKLOG)
+                .childHandler(initializer(protocols))
+                .bind(address);
+        serverChannel = binding.channel();
+        CompletableFuture<InetSocketAddress> bound = new CompletableFuture<>();
+        var unused = binding.addListener(done -> {
+            if (done.isSuccess()) {
+                bound.complete((InetSocketAddress) binding.channel().localAddress());
+            } else {
+                bound.completeExceptionally(done.cause());
+            }
+        });
+        return bound;
+    }
+
+    private ChannelInitializer<SocketChannel> initializer(List<ClientProtocol> served) {
+        return new ChannelInitializer<>() {
+            @Override
+            protected void initChannel(SocketChannel channel) {
+                InetSocketAddress remoteAddress = channel.remoteAddress();
+                if (remoteAddress == null) { // the client has already disconnected
+                    var unused = channel.close();
+                    return;
+                }
+                EventLoops.configure(channel);
+                connections.accept(channel, remoteAddress, served);
+            }
+        };
+    }
+
+    /**
+     * Closes the port and starts to drain all protocols. Idempotent.
+     *
+     * @return a stage that completes when no request is in flight
+     */
+    public synchronized CompletionStage<Void> drain() {
+        if (drained == null) {
+            if (serverChannel != null && serverChannel.isOpen()) {
+                var unused = serverChannel.close();
+            }
+            drained = CompletableFuture.allOf(protocols.stream()
+                    .map(protocol -> protocol.drain().toCompletableFuture())
+                    .toArray(CompletableFuture<?>[]::new));
+        }
+        return drained.minimalCompletionStage();
+    }
+
+    /** Drains the protocols for at most {@code timeout}, and then closes the remaining connections. */
+    public CompletionStage<Void> shutDown(Duration timeout) {
+        return drain().toCompletableFuture()
+                .completeOnTimeout(null, timeout.toMillis(), TimeUnit.MILLISECONDS)
+                .thenCompose(done -> {
+                    CompletableFuture<Void> closed = new CompletableFuture<>();
+                    var unused = loops.shutdownGracefully(0, CLOSE_TIMEOUT_SECONDS, TimeUnit.SECONDS)
+                            .addListener(terminated -> closed.complete(null));
+                    return closed;
+                });
+    }
+
+    /** Closes the port and all connections at once. */
+    @Override
+    public void close() {
+        EventLoops.shutDown(loops);
+    }
+}

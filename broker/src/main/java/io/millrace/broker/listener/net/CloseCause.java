@@ -1,0 +1,28 @@
+package io.millrace.broker.listener.net;
+
+import java.util.Locale;
+
+/** The reason why the broker rejected or closed a client connection. */
+public enum CloseCause {
+    /** The port had its maximum number of connections. */
+    CONNECTION_LIMIT,
+    /** The client's address had its maximum number of connections. */
+    ADDRESS_LIMIT,
+    /** The connection had never sent a request, and a new connection took its place at a limit. */
+    DISPLACED,
+    HANDSHAKE_TIMEOUT,
+    IDLE_TIMEOUT,
+    /** A frame was not completed in time, or a ping was not acknowledged. */
+    RECEIVE_TIMEOUT,
+    /** The client did not read its responses. */
+    SEND_TIMEOUT,
+    /** The connection was evicted to free memory. */
+    MEMORY_LIMIT,
+    UNKNOWN_PROTOCOL,
+    PROTOCOL_ERROR;
+
+    /** Returns the value of the metric label. */
+    public String label() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+}

@@ -1,0 +1,82 @@
+package io.millrace.broker.listener.net;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** The first handler of a client connection. It reads four bytes and replaces itself with the matching protocol. */
+final class ProtocolDetector extends ChannelInboundHandlerAdapter {
+    private static final int PREFIX_BYTES = 4;
+    private static final Set<String> HTTP1_PREFIXES =
+            Set.of("GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "TRAC");
+    private static final String HTTP1_BODY = "This is Millrace's client port, which serves gRPC over HTTP/2."
+            + " The HTTP API is on millrace.http.port (9192 by default).\n";
+    private static final String HTTP1_RESPONSE = "HTTP/1.1 505 HTTP Version Not Supported\r\n"
+            + "Content-Type: text/plain\r\n"
+            + "Content-Length: " + HTTP1_BODY.length() + "\r\n"
+            + "Connection: close\r\n\r\n"
+            + HTTP1_BODY;
+
+    private final List<ClientProtocol> protocols;
+    private final ClientConnection connection;
+    private final Consumer<ClientProtocol> onDetected;
+    /** A copy, so that a stalled connection does not hold a pooled buffer. */
+    private final ByteBuf prefix =
+            Unpooled.wrappedBuffer(new byte[PREFIX_BYTES]).clear();
+
+    ProtocolDetector(List<ClientProtocol> protocols, ClientConnection connection, Consumer<ClientProtocol> onDetected) {
+        this.protocols = protocols;
+        this.connection = connection;
+        this.onDetected = onDetected;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object message) {
+        ByteBuf bytes = (ByteBuf) message;
+        int earlierBytes = prefix.readableBytes();
+        prefix.writeBytes(bytes, bytes.readerIndex(), Math.min(prefix.writableBytes(), bytes.readableBytes()));
+        if (prefix.isWritable() || earlierBytes == PREFIX_BYTES) {
+            bytes.release();
+            return;
+        }
+        for (ClientProtocol protocol : protocols) {
+            if (protocol.matches(prefix.asReadOnly())) {
+                onDetected.accept(protocol);
+                protocol.install(context.pipeline(), connection);
+                context.pipeline().remove(this);
+                if (earlierBytes > 0) {
+                    context.fireChannelRead(Unpooled.copiedBuffer(prefix.array(), 0, earlierBytes));
+                }
+                context.fireChannelRead(bytes);
+                return;
+            }
+        }
+        bytes.release();
+        reject(context);
+    }
+
+    private void reject(ChannelHandlerContext context) {
+        if (HTTP1_PREFIXES.contains(prefix.toString(US_ASCII))) {
+            // The socket's send buffer is empty, so the response is written before the connection is closed.
+            var unused = context.writeAndFlush(Unpooled.copiedBuffer(HTTP1_RESPONSE, US_ASCII));
+            connection.close(CloseCause.UNKNOWN_PROTOCOL, "it sent HTTP/1, which is served on millrace.http.port");
+        } else {
+            connection.close(
+                    CloseCause.UNKNOWN_PROTOCOL,
+                    "it starts with 0x" + ByteBufUtil.hexDump(prefix) + ", which is not a supported protocol");
+        }
+    }
+
+    /** Handles an I/O error, such as a connection reset by a port scanner or a TCP health check. */
+    @Override
+    public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+        var unused = context.close();
+    }
+}
