@@ -16,15 +16,16 @@ import akka.cluster.typed.Cluster;
 import akka.cluster.typed.SelfUp;
 import akka.cluster.typed.Subscribe;
 import akka.management.javadsl.AkkaManagement;
-import io.millrace.broker.api.ApiException;
-import io.millrace.broker.api.Readiness;
+import io.millrace.broker.api.Apis;
 import io.millrace.broker.cluster.ClusterFormation;
 import io.millrace.broker.cluster.ClusterRemoval;
 import io.millrace.broker.cluster.controller.Registrar;
 import io.millrace.broker.cluster.controller.RegistrationTracker;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
+import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.grpc.GrpcServer;
+import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.replicas.LeaderEvacuator;
 import io.millrace.broker.storage.KnownMembers;
 import io.millrace.broker.storage.StartupException;
@@ -141,7 +142,7 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
                 .tell(Subscribe.create(context.messageAdapter(SelfUp.class, up -> Event.JOINED), SelfUp.class));
     }
 
-    private void bindListeners(GrpcServer.Backend backend) {
+    private void bindListeners(Apis backend) {
         ActorContext<Command> context = getContext();
         ActorSystem<Void> system = context.getSystem();
         context.pipeToSelf(

@@ -1,9 +1,9 @@
 package io.millrace.broker;
 
-import io.millrace.broker.api.Readiness;
 import io.millrace.broker.cluster.BootstrapService;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.listener.http.ManagementBackend;
+import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
 import io.millrace.broker.storage.DataDirectory;
 

@@ -4,6 +4,9 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.ActorContext;
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.metadata.TopicLookup;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.cluster.controller.LeaderTransferClient;
 import io.millrace.broker.cluster.controller.ProducerIdManager;
@@ -11,10 +14,7 @@ import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.GroupLagCache;
-import io.millrace.broker.listener.grpc.GrpcServer;
-import io.millrace.broker.listener.grpc.JsonActions;
-import io.millrace.broker.listener.grpc.ResponseMemoryPool;
-import io.millrace.broker.listener.grpc.TopicLookup;
+import io.millrace.broker.listener.http.JsonActions;
 import io.millrace.broker.listener.http.ManagementBackend;
 import io.millrace.broker.observability.health.ClockMonitor;
 import io.millrace.broker.observability.health.FileDescriptors;
@@ -55,13 +55,12 @@ final class RequestServices {
         this.core = core;
     }
 
-    /** Starts the services, completes the HTTP listener's backend, and returns the backend for the gRPC listener. */
-    static GrpcServer.Backend start(
-            ActorContext<?> context, BrokerResources resources, SharedState shared, CoreServices core) {
+    /** Starts the services, completes the HTTP listener's backend, and returns the operations for the client port. */
+    static Apis start(ActorContext<?> context, BrokerResources resources, SharedState shared, CoreServices core) {
         return new RequestServices(context, resources, shared, core).startAll();
     }
 
-    private GrpcServer.Backend startAll() {
+    private Apis startAll() {
         ActorSystem<Void> system = context.getSystem();
         LiveSettings liveSettings = shared.liveSettings();
         PartitionGateway gateway = startGateway();
@@ -76,7 +75,7 @@ final class RequestServices {
                 new ResponseMemoryPool(() -> liveSettings.get().clientListener().responseBytesMax());
         registerGauges(gateway, responseMemory, health, groups);
 
-        GrpcServer.Backend grpcBackend = new GrpcServer.Backend(
+        Apis.Backend backend = new Apis.Backend(
                 resources.dataDirectory()::clusterId,
                 topics,
                 gateway,
@@ -92,6 +91,7 @@ final class RequestServices {
                 responseMemory,
                 shared.clocks()::latestMillis,
                 resources.metrics().requests()::recordError);
+        Apis apis = Apis.create(liveSettings, backend, system.executionContext());
         ManagementBackend.Components httpBackend = new ManagementBackend.Components(
                 settings.brokerId(),
                 resources.readiness(),
@@ -105,10 +105,10 @@ final class RequestServices {
                 shared.diskReport(),
                 resources.metrics(),
                 health,
-                JsonActions.create(liveSettings, grpcBackend),
+                JsonActions.create(apis),
                 liveSettings);
         resources.management().initialize(httpBackend);
-        return grpcBackend;
+        return apis;
     }
 
     private PartitionGateway startGateway() {

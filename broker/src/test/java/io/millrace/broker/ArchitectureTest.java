@@ -33,9 +33,9 @@ class ArchitectureTest {
             .resideInAPackage("io.millrace.broker");
 
     @ArchTest
-    static final ArchRule ONLY_THE_GRPC_LISTENER_USES_PROTOBUF = noClasses()
+    static final ArchRule ONLY_THE_API_AND_THE_LISTENERS_USE_PROTOBUF = noClasses()
             .that()
-            .resideOutsideOfPackage("..broker.listener.grpc")
+            .resideOutsideOfPackages("..broker.api..", "..broker.listener..")
             .should()
             .dependOnClassesThat()
             .resideInAnyPackage("io.millrace.protocol.v1", "com.google.protobuf..", "com.google.rpc..");

@@ -1,7 +1,7 @@
 package io.millrace.broker.routing;
 
 import akka.actor.typed.ActorRef;
-import io.millrace.broker.api.ApiError;
+import io.millrace.broker.error.ApiError;
 import io.millrace.partition.replica.api.PartitionReply;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -9,7 +9,7 @@ import java.util.concurrent.CompletionStage;
 /**
  * A request in flight. Its response is a {@link PartitionReply.Produced}, {@link PartitionReply.Fetched},
  * {@link PartitionReply.Offsets} or {@link PartitionReply.Coordinated}, depending on the request. It may instead fail
- * with an {@link io.millrace.broker.api.ApiException}.
+ * with an {@link io.millrace.broker.error.ApiException}.
  */
 public final class PartitionCall {
     private final PartitionTarget target;

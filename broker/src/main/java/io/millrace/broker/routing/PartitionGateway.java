@@ -1,7 +1,7 @@
 package io.millrace.broker.routing;
 
 import akka.actor.typed.ActorRef;
-import io.millrace.broker.api.ApiError;
+import io.millrace.broker.error.ApiError;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;

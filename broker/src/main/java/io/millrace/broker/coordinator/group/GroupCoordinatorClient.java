@@ -1,7 +1,5 @@
 package io.millrace.broker.coordinator.group;
 
-import io.millrace.broker.api.ApiError;
-import io.millrace.broker.api.ApiException;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
@@ -9,6 +7,8 @@ import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.GroupStateMachine;
 import io.millrace.broker.coordinator.group.state.GroupTable;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import io.millrace.broker.routing.PartitionGateway;
 import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionRequest;

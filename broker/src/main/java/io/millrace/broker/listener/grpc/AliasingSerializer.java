@@ -5,6 +5,7 @@ import akka.util.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.protocol.protobuf.ByteStrings;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamResponse;

@@ -10,6 +10,8 @@ import akka.http.javadsl.model.headers.RawHeader;
 import akka.japi.function.Function;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
+import io.millrace.broker.api.memory.OutboundResponse;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
 import java.lang.ref.Cleaner;
 import java.util.List;
 import java.util.Map;
@@ -35,10 +37,6 @@ final class CallMemoryRegistry {
 
     CallMemoryRegistry(ResponseMemoryPool memory) {
         this.memory = memory;
-    }
-
-    ResponseMemoryPool.Account open(String connection) {
-        return memory.open(connection);
     }
 
     /** Returns the account of a call. It can be found only while the service is handling the call. */
@@ -72,7 +70,7 @@ final class CallMemoryRegistry {
         CLEANER.register(onSent, account::close);
         Source<ByteString, NotUsed> data = Source.single(new OutboundResponse<>(content, onSent))
                 .via(new OutboundResponse.SendStage<>())
-                .watchTermination((notUsed, done) -> FetchApi.onStreamEnd(done, account::close));
+                .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, account::close));
         return response.withEntity(HttpEntities.create(strict.getContentType(), content.size(), data));
     }
 }

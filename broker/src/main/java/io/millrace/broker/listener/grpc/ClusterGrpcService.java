@@ -1,99 +1,29 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.config.DiskReserve;
-import io.millrace.broker.observability.health.HealthReport;
-import io.millrace.broker.observability.health.HealthService;
-import io.millrace.broker.routing.LeaderView;
-import io.millrace.broker.storage.DiskReport;
-import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.protocol.TopicName;
-import io.millrace.protocol.Version;
+import io.millrace.broker.api.admin.ClusterApi;
 import io.millrace.protocol.v1.ClusterServicePowerApi;
 import io.millrace.protocol.v1.GetHealthRequest;
 import io.millrace.protocol.v1.GetHealthResponse;
 import io.millrace.protocol.v1.GetMetadataRequest;
 import io.millrace.protocol.v1.GetMetadataResponse;
-import io.millrace.protocol.v1.Problem;
-import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.IntPredicate;
 
-/** The gRPC service for cluster metadata and health. It responds from local state, without contacting other brokers. */
+/** The gRPC codec for {@link ClusterApi}. */
 final class ClusterGrpcService implements ClusterServicePowerApi {
-    private final TopicLookup topics;
-    private final LeaderView leaders;
-    private final IntPredicate alive;
-    private final HealthService health;
-    private final DiskReserve reserve;
-    private final DiskReport disk;
+    private final ClusterApi api;
 
-    ClusterGrpcService(
-            TopicLookup topics,
-            LeaderView leaders,
-            IntPredicate alive,
-            HealthService health,
-            DiskReserve reserve,
-            DiskReport disk) {
-        this.topics = topics;
-        this.leaders = leaders;
-        this.alive = alive;
-        this.health = health;
-        this.reserve = reserve;
-        this.disk = disk;
+    ClusterGrpcService(ClusterApi api) {
+        this.api = api;
     }
 
     @Override
     public CompletionStage<GetMetadataResponse> getMetadata(GetMetadataRequest request, Metadata metadata) {
-        ClusterMetadata known = topics.metadata();
-        GetMetadataResponse.Builder response = GetMetadataResponse.newBuilder();
-        known.clusterId().ifPresent(response::setClusterId);
-        known.controllerId().ifPresent(response::setControllerId);
-        known.brokers()
-                .values()
-                .forEach(broker ->
-                        response.addBrokers(MetadataConversions.broker(broker, alive.test(broker.brokerId()))));
-        List<TopicMetadata> requested = request.getTopicsCount() == 0
-                ? known.topics().values().stream()
-                        .filter(topic -> !TopicName.isInternal(topic.name()))
-                        .toList()
-                : request.getTopicsList().stream().distinct().map(topics::topic).toList();
-        requested.forEach(topic -> response.addTopics(MetadataConversions.topic(topic, leaders)));
-        return CompletableFuture.completedFuture(response.build());
+        return api.getMetadata(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<GetHealthResponse> getHealth(GetHealthRequest request, Metadata metadata) {
-        return health.check().thenApply(this::toResponse);
-    }
-
-    private GetHealthResponse toResponse(HealthReport report) {
-        GetHealthResponse.Builder response = GetHealthResponse.newBuilder()
-                .setBrokerId(report.brokerId())
-                .setStatus(GetHealthResponse.Status.valueOf(report.status().name()))
-                .setTimeMillis(System.currentTimeMillis())
-                .setLeaders(report.statistics().leaders())
-                .setReplicas(report.statistics().replicas())
-                .setUnderReplicated(report.statistics().underReplicated())
-                .setLagEntriesMax(report.statistics().lagEntriesMax())
-                .setDiskFreeBytes(disk.state().freeBytes())
-                .setDiskReserveBytes(reserve.bytes())
-                .setVersion(Version.TEXT);
-        for (HealthReport.Group group : report.problems()) {
-            Problem.Builder problem = response.addProblemsBuilder()
-                    .setName(group.problem().name())
-                    .setSeverity(
-                            GetHealthResponse.Status.valueOf(group.severity().name()))
-                    .setCount(group.count())
-                    .setSinceMillis(group.since().toEpochMilli())
-                    .setRemedy(group.remedy());
-            group.affected().forEach(one -> problem.addAffectedBuilder()
-                    .setSubject(one.subject())
-                    .setDetail(one.detail())
-                    .setSinceMillis(one.since().toEpochMilli()));
-        }
-        return response.build();
+        return api.getHealth(request, CallContexts.of(metadata));
     }
 }

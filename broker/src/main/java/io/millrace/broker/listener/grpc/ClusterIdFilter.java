@@ -8,8 +8,9 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import akka.japi.function.Function;
-import io.millrace.broker.api.ApiError;
-import io.millrace.broker.api.Readiness;
+import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.observability.health.Readiness;
 import io.millrace.protocol.ClusterIdHeader;
 import io.millrace.protocol.v1.ClusterService;
 import java.util.List;
@@ -76,7 +77,7 @@ final class ClusterIdFilter {
         request.discardEntityBytes(system);
         return CompletableFuture.completedFuture(GrpcExceptionHandler.standard(
                 error.asException(),
-                exceptionMapper.handler(),
+                GrpcErrors.handler(exceptionMapper),
                 GrpcProtocolNative.newWriter(Identity$.MODULE$),
                 system));
     }

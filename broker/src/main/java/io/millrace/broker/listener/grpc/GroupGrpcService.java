@@ -1,22 +1,9 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import io.millrace.broker.api.ApiError;
-import io.millrace.broker.api.ApiException;
-import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
-import io.millrace.broker.coordinator.group.state.GroupCommand;
-import io.millrace.broker.coordinator.group.state.GroupReply;
-import io.millrace.broker.coordinator.group.state.MemberSettings;
-import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
-import io.millrace.broker.routing.PartitionKey;
-import io.millrace.broker.routing.PartitionTarget;
-import io.millrace.controller.metadata.ClusterMetadata;
-import io.millrace.controller.metadata.TopicMetadata;
-import io.millrace.partition.replica.api.PartitionReply;
-import io.millrace.protocol.TopicName;
+import io.millrace.broker.api.group.GroupApi;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
 import io.millrace.protocol.v1.CommitOffsetsResponse;
-import io.millrace.protocol.v1.CommitResult;
 import io.millrace.protocol.v1.DeleteGroupRequest;
 import io.millrace.protocol.v1.DeleteGroupResponse;
 import io.millrace.protocol.v1.DescribeGroupRequest;
@@ -30,402 +17,55 @@ import io.millrace.protocol.v1.LeaveGroupRequest;
 import io.millrace.protocol.v1.LeaveGroupResponse;
 import io.millrace.protocol.v1.ListGroupsRequest;
 import io.millrace.protocol.v1.ListGroupsResponse;
-import io.millrace.protocol.v1.PartitionCommit;
 import io.millrace.protocol.v1.ResetOffsetsRequest;
 import io.millrace.protocol.v1.ResetOffsetsResponse;
-import io.millrace.protocol.v1.TopicPartitions;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
-import java.util.List;
-import java.util.Optional;
-import java.util.OptionalLong;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.IntStream;
 
-/**
- * The gRPC service for consumer groups and their administration. It validates requests and forwards them to the
- * coordinators.
- */
+/** The gRPC codec for {@link GroupApi}. */
 final class GroupGrpcService implements GroupServicePowerApi {
-    private static final Duration TIMEOUT = Duration.ofSeconds(10);
-    private static final long OFFSET_LOOKUP_TIMEOUT_MILLIS = 3_000;
-    private static final int NAME_LENGTH_MAX = 249;
-    private static final int PATTERN_LENGTH_MAX = 1_000;
-    private static final int TOPICS_MAX = 1_000;
-    private static final int PARTITIONS_MAX = 10_000;
-    private static final int METADATA_BYTES_MAX = 4_096;
-    /** The size limit of a request, which must fit easily into an inter-broker frame. */
-    private static final int REQUEST_BYTES_MAX = 1 << 20;
+    private final GroupApi api;
 
-    private static final long SESSION_TIMEOUT_MILLIS_DEFAULT = 30_000;
-    private static final long REBALANCE_TIMEOUT_MILLIS_DEFAULT = 300_000;
-
-    private final TopicLookup topics;
-    private final GroupCoordinatorClient groups;
-    private final HighWatermarkCache highWatermarks;
-    private final RequestTimeouts timeouts;
-
-    GroupGrpcService(
-            TopicLookup topics,
-            GroupCoordinatorClient groups,
-            HighWatermarkCache highWatermarks,
-            RequestTimeouts timeouts) {
-        this.topics = topics;
-        this.groups = groups;
-        this.highWatermarks = highWatermarks;
-        this.timeouts = timeouts;
+    GroupGrpcService(GroupApi api) {
+        this.api = api;
     }
-
-    // Members.
 
     @Override
     public CompletionStage<HeartbeatResponse> heartbeat(HeartbeatRequest request, Metadata metadata) {
-        checkName("group", request.getGroup());
-        checkName("member_id", request.getMemberId());
-        checkSize(request.getSerializedSize());
-        long wait = Integer.toUnsignedLong(request.getMaxWaitMillis());
-        check(request.getMemberEpoch() >= 0, "member_epoch", "must not be negative");
-        Set<PartitionKey> owned = new TreeSet<>();
-        for (TopicPartitions of : request.getOwnedList()) {
-            of.getPartitionsList().forEach(partition -> owned.add(new PartitionKey(of.getTopicId(), partition)));
-        }
-        GroupCommand.Heartbeat heartbeat = new GroupCommand.Heartbeat(
-                request.getGroup(),
-                request.getMemberId(),
-                request.getMemberEpoch(),
-                request.hasSubscription() ? Optional.of(membership(request.getSubscription())) : Optional.empty(),
-                owned);
-        return groups.ask(
-                        request.getGroup(),
-                        heartbeat,
-                        GroupReply.Assigned.class,
-                        wait,
-                        timeouts.timeoutMillis(metadata, TIMEOUT.plusMillis(wait)))
-                .thenApply(assigned -> HeartbeatResponse.newBuilder()
-                        .setMemberEpoch(assigned.memberEpoch())
-                        .addAllAssignment(GroupConversions.partitions(assigned.assignment(), assigned.topicNames()))
-                        .setHeartbeatIntervalMillis((int) assigned.heartbeatIntervalMillis())
-                        .setSessionTimeoutMillis((int) assigned.sessionTimeoutMillis())
-                        .setRebalanceTimeoutMillis((int) assigned.rebalanceTimeoutMillis())
-                        .build());
-    }
-
-    private static MemberSettings membership(io.millrace.protocol.v1.MemberSubscription requested) {
-        check(
-                requested.getTopicsCount() <= TOPICS_MAX,
-                "topics",
-                "must have at most " + TOPICS_MAX + " entries; use a pattern to subscribe to more");
-        for (String topic : requested.getTopicsList()) {
-            TopicName.validationErrorForCreate(topic).ifPresent(problem -> {
-                throw new ApiError.InvalidTopicName(topic, problem).asException();
-            });
-        }
-        check(
-                requested.getPattern().length() <= PATTERN_LENGTH_MAX,
-                "pattern",
-                "must have at most " + PATTERN_LENGTH_MAX + " characters");
-        checkOptional("instance_id", requested.getInstanceId());
-        checkOptional("rack", requested.getRack());
-        return new MemberSettings(
-                new TreeSet<>(requested.getTopicsList()),
-                requested.getPattern(),
-                requested.getInstanceId(),
-                requested.getRack(),
-                requested.getAssignor(),
-                millis(
-                        "session_timeout_millis",
-                        requested.getSessionTimeoutMillis(),
-                        SESSION_TIMEOUT_MILLIS_DEFAULT,
-                        1_800_000),
-                millis(
-                        "rebalance_timeout_millis",
-                        requested.getRebalanceTimeoutMillis(),
-                        REBALANCE_TIMEOUT_MILLIS_DEFAULT,
-                        86_400_000));
-    }
-
-    private static long millis(String field, int requested, long defaultMillis, long max) {
-        long millis = Integer.toUnsignedLong(requested);
-        check(millis == 0 || (millis >= 1_000 && millis <= max), field, "must be 0 or between 1000 and " + max);
-        return millis == 0 ? defaultMillis : millis;
+        return api.heartbeat(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<LeaveGroupResponse> leaveGroup(LeaveGroupRequest request, Metadata metadata) {
-        checkName("group", request.getGroup());
-        checkName("member_id", request.getMemberId());
-        return groups.ask(
-                        request.getGroup(),
-                        new GroupCommand.Leave(
-                                request.getGroup(), request.getMemberId(), request.getRetainAssignment()),
-                        GroupReply.Done.class,
-                        timeout(metadata))
-                .thenApply(done -> LeaveGroupResponse.getDefaultInstance());
+        return api.leaveGroup(request, CallContexts.of(metadata));
     }
-
-    // Offsets.
 
     @Override
     public CompletionStage<CommitOffsetsResponse> commitOffsets(CommitOffsetsRequest request, Metadata metadata) {
-        checkName("group", request.getGroup());
-        checkOptional("member_id", request.getMemberId());
-        checkSize(request.getSerializedSize());
-        int count = request.getOffsetsCount();
-        check(count >= 1 && count <= PARTITIONS_MAX, "offsets", "must have 1 to " + PARTITIONS_MAX + " entries");
-        long timeout = timeout(metadata);
-        List<CompletionStage<ValidatedOffset>> checks = new ArrayList<>();
-        Set<PartitionKey> seen = new HashSet<>();
-        for (PartitionCommit commit : request.getOffsetsList()) {
-            checks.add(validate(commit, seen, Math.min(OFFSET_LOOKUP_TIMEOUT_MILLIS, timeout / 2)));
-        }
-        return all(checks).thenCompose(offsets -> commit(request, offsets, timeout));
-    }
-
-    /** The validation result for one offset. Exactly one component is present. */
-    private record ValidatedOffset(Optional<GroupCommand.PartitionOffset> offset, Optional<ApiError> error) {
-        static ValidatedOffset rejected(ApiError failure) {
-            return new ValidatedOffset(Optional.empty(), Optional.of(failure));
-        }
-    }
-
-    private CompletionStage<ValidatedOffset> validate(
-            PartitionCommit commit, Set<PartitionKey> seen, long lookupTimeoutMillis) {
-        check(commit.getOffset() >= 0, "offset", "must not be negative");
-        check(
-                commit.getMetadata().getBytes(StandardCharsets.UTF_8).length <= METADATA_BYTES_MAX,
-                "metadata",
-                "must have at most " + METADATA_BYTES_MAX + " bytes");
-        PartitionTarget target;
-        try {
-            TopicMetadata topic = consumableTopic(topics.metadata(), commit.getTopic(), commit.getTopicId());
-            target = topics.partition(topic, commit.getPartition());
-        } catch (ApiException e) {
-            return CompletableFuture.completedFuture(ValidatedOffset.rejected(e.error()));
-        }
-        check(seen.add(target.key()), "offsets", target + " is listed twice");
-        return highWatermarks
-                .validateCommit(commit.getOffset(), target, lookupTimeoutMillis)
-                .thenApply(problem -> problem.isPresent()
-                        ? ValidatedOffset.rejected(problem.get())
-                        : new ValidatedOffset(
-                                Optional.of(new GroupCommand.PartitionOffset(
-                                        target.key(),
-                                        target.topic(),
-                                        new OffsetAndMetadata(commit.getOffset(), commit.getMetadata()))),
-                                Optional.empty()));
-    }
-
-    private CompletionStage<CommitOffsetsResponse> commit(
-            CommitOffsetsRequest request, List<ValidatedOffset> validated, long timeoutMillis) {
-        List<GroupCommand.PartitionOffset> valid =
-                validated.stream().flatMap(one -> one.offset().stream()).toList();
-        return groups.ask(
-                        request.getGroup(),
-                        new GroupCommand.Commit(
-                                request.getGroup(),
-                                request.getMemberId(),
-                                request.getMemberEpoch(),
-                                valid,
-                                request.getAllowRewind()),
-                        GroupReply.OffsetsCommitted.class,
-                        timeoutMillis)
-                .thenApply(committed -> {
-                    CommitOffsetsResponse.Builder response = CommitOffsetsResponse.newBuilder();
-                    int next = 0;
-                    for (int i = 0; i < validated.size(); i++) {
-                        GroupReply.CommitOutcome outcome =
-                                validated.get(i).error().isPresent()
-                                        ? new GroupReply.CommitOutcome(
-                                                Optional.empty(),
-                                                validated.get(i).error())
-                                        : committed.outcomes().get(next++);
-                        response.addResults(result(request.getOffsets(i), outcome));
-                    }
-                    return response.build();
-                });
-    }
-
-    private static CommitResult result(PartitionCommit commit, GroupReply.CommitOutcome outcome) {
-        CommitResult.Builder result =
-                CommitResult.newBuilder().setTopic(commit.getTopic()).setPartition(commit.getPartition());
-        outcome.offset().ifPresent(result::setCommittedOffset);
-        outcome.error().ifPresent(failure -> result.setError(GrpcErrors.toErrorMessage(failure)));
-        return result.build();
+        return api.commitOffsets(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<FetchOffsetsResponse> fetchOffsets(FetchOffsetsRequest request, Metadata metadata) {
-        checkName("group", request.getGroup());
-        checkOptional("member_id", request.getMemberId());
-        Set<PartitionKey> requested = new HashSet<>();
-        targets(request.getPartitionsList()).forEach(target -> requested.add(target.key()));
-        return groups.ask(
-                        request.getGroup(),
-                        new GroupCommand.FetchOffsets(
-                                request.getGroup(), request.getMemberId(), request.getMemberEpoch()),
-                        GroupReply.Offsets.class,
-                        timeout(metadata))
-                .thenApply(offsets -> {
-                    FetchOffsetsResponse.Builder response = FetchOffsetsResponse.newBuilder();
-                    for (GroupReply.OffsetEntry offset : offsets.offsets()) {
-                        if (request.getPartitionsCount() == 0 || requested.contains(offset.partition())) {
-                            response.addOffsets(GroupConversions.offset(offset, offsets.topicNames()));
-                        }
-                    }
-                    return response.build();
-                });
+        return api.fetchOffsets(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<ResetOffsetsResponse> resetOffsets(ResetOffsetsRequest request, Metadata metadata) {
-        checkName("group", request.getGroup());
-        GroupCoordinatorClient.ResetTarget to = resetTarget(request);
-        List<PartitionTarget> chosen = targets(request.getPartitionsList());
-        return groups.reset(
-                        request.getGroup(),
-                        committedPartitions ->
-                                request.getPartitionsCount() == 0 ? allPartitionsOfTopics(committedPartitions) : chosen,
-                        to,
-                        request.getDryRun(),
-                        timeout(metadata))
-                .thenApply(resets -> ResetOffsetsResponse.newBuilder()
-                        .addAllOffsets(
-                                resets.stream().map(GroupConversions::reset).toList())
-                        .build());
+        return api.resetOffsets(request, CallContexts.of(metadata));
     }
-
-    /**
-     * Returns all partitions of the given partitions' topics. A group commits only partitions from which it has read,
-     * but a reset must cover the others too.
-     */
-    private List<PartitionTarget> allPartitionsOfTopics(List<PartitionTarget> partitions) {
-        return targets(partitions.stream()
-                .map(PartitionTarget::topic)
-                .distinct()
-                .map(topic -> TopicPartitions.newBuilder().setTopic(topic).build())
-                .toList());
-    }
-
-    private static GroupCoordinatorClient.ResetTarget resetTarget(ResetOffsetsRequest request) {
-        OptionalLong none = OptionalLong.empty();
-        return switch (request.getToCase()) {
-            case EARLIEST -> new GroupCoordinatorClient.ResetTarget(none, PartitionReply.Offsets::logStartOffset);
-            case LATEST -> new GroupCoordinatorClient.ResetTarget(none, PartitionReply.Offsets::highWatermark);
-            case TIMESTAMP_MILLIS ->
-                new GroupCoordinatorClient.ResetTarget(
-                        OptionalLong.of(request.getTimestampMillis()),
-                        found -> found.atTimestamp().map(at -> at.offset()).orElse(found.highWatermark()));
-            case OFFSET -> {
-                check(request.getOffset() >= 0, "offset", "must not be negative");
-                yield new GroupCoordinatorClient.ResetTarget(
-                        none,
-                        range ->
-                                Math.max(range.logStartOffset(), Math.min(request.getOffset(), range.highWatermark())));
-            }
-            case TO_NOT_SET ->
-                throw new ApiError.InvalidRequest("to", "must be one of earliest, latest, timestamp_millis, offset")
-                        .asException();
-        };
-    }
-
-    // Administration.
 
     @Override
     public CompletionStage<ListGroupsResponse> listGroups(ListGroupsRequest request, Metadata metadata) {
-        topics.metadata(); // throws if this broker is not ready
-        return groups.list(timeout(metadata)).thenApply(GroupConversions::list);
+        return api.listGroups(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<DescribeGroupResponse> describeGroup(DescribeGroupRequest request, Metadata metadata) {
-        checkName("group", request.getGroup());
-        return groups.describe(request.getGroup(), timeout(metadata), OFFSET_LOOKUP_TIMEOUT_MILLIS)
-                .thenApply(description ->
-                        GroupConversions.description(description, groups.coordinatorPartition(request.getGroup())));
+        return api.describeGroup(request, CallContexts.of(metadata));
     }
 
     @Override
     public CompletionStage<DeleteGroupResponse> deleteGroup(DeleteGroupRequest request, Metadata metadata) {
-        checkName("group", request.getGroup());
-        return groups.ask(
-                        request.getGroup(),
-                        new GroupCommand.Delete(request.getGroup()),
-                        GroupReply.Done.class,
-                        timeout(metadata))
-                .thenApply(done -> DeleteGroupResponse.getDefaultInstance());
-    }
-
-    // Validation.
-
-    private List<PartitionTarget> targets(List<TopicPartitions> requested) {
-        ClusterMetadata metadata = topics.metadata();
-        TreeMap<PartitionKey, PartitionTarget> targets = new TreeMap<>();
-        for (TopicPartitions one : new LinkedHashSet<>(requested)) { // look up duplicate entries only once
-            TopicMetadata topic = consumableTopic(metadata, one.getTopic(), one.getTopicId());
-            List<Integer> numbers = one.getPartitionsList();
-            if (numbers.isEmpty()) {
-                numbers = IntStream.range(0, topic.partitionCount()).boxed().toList();
-            }
-            for (int number : numbers) {
-                PartitionTarget target = topics.partition(topic, number);
-                targets.put(target.key(), target);
-            }
-        }
-        return List.copyOf(targets.values());
-    }
-
-    /**
-     * Looks up a topic that groups may consume, which excludes internal topics.
-     *
-     * @param id the expected topic id, because the topic may have been recreated; 0 accepts any
-     */
-    private static TopicMetadata consumableTopic(ClusterMetadata metadata, String name, long id) {
-        return metadata.topic(name)
-                .filter(topic -> !TopicName.isInternal(name) && (id == 0 || id == topic.id()))
-                .orElseThrow(() -> new ApiError.UnknownTopic(name).asException());
-    }
-
-    private static <T> CompletionStage<List<T>> all(List<CompletionStage<T>> stages) {
-        CompletionStage<List<T>> all = CompletableFuture.completedFuture(new ArrayList<>());
-        for (CompletionStage<T> stage : stages) {
-            all = all.thenCombine(stage, (list, one) -> {
-                list.add(one);
-                return list;
-            });
-        }
-        return all;
-    }
-
-    private static void checkName(String field, String name) {
-        check(!name.isEmpty(), field, "must not be empty");
-        checkOptional(field, name);
-    }
-
-    private static void checkOptional(String field, String name) {
-        check(name.length() <= NAME_LENGTH_MAX, field, "must have at most " + NAME_LENGTH_MAX + " characters");
-        check(name.chars().noneMatch(Character::isISOControl), field, "must not contain control characters");
-    }
-
-    private static void checkSize(int bytes) {
-        if (bytes > REQUEST_BYTES_MAX) {
-            throw new ApiError.MessageTooLarge("the request", bytes, REQUEST_BYTES_MAX).asException();
-        }
-    }
-
-    private static void check(boolean condition, String field, String rule) {
-        if (!condition) {
-            throw new ApiError.InvalidRequest(field, rule).asException();
-        }
-    }
-
-    private long timeout(Metadata metadata) {
-        return timeouts.timeoutMillis(metadata, TIMEOUT);
+        return api.deleteGroup(request, CallContexts.of(metadata));
     }
 }

@@ -8,24 +8,19 @@ import akka.grpc.javadsl.ServerReflection;
 import akka.grpc.javadsl.ServiceHandler;
 import akka.http.javadsl.Http;
 import akka.http.javadsl.ServerBinding;
-import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.settings.ServerSettings;
 import akka.japi.function.Function;
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.memory.RequestMemoryPool;
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.cluster.ClusterRemoval;
-import io.millrace.broker.cluster.controller.ControllerClient;
-import io.millrace.broker.cluster.controller.LeaderTransferClient;
-import io.millrace.broker.cluster.controller.ProducerIdManager;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
+import io.millrace.broker.listener.stream.NativeApiHandler;
 import io.millrace.broker.listener.stream.NativeProtocolServer;
-import io.millrace.broker.observability.health.HealthService;
-import io.millrace.broker.routing.InspectionService;
-import io.millrace.broker.routing.LeaderView;
-import io.millrace.broker.routing.PartitionGateway;
-import io.millrace.broker.storage.DiskReport;
 import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.ClusterService;
@@ -37,14 +32,9 @@ import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
-import java.util.function.IntPredicate;
-import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 
 /** The server that exposes all gRPC services on the client port. */
 public final class GrpcServer {
@@ -57,35 +47,12 @@ public final class GrpcServer {
     private GrpcServer() {}
 
     /**
-     * The dependencies of the services.
-     *
-     * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
-     * @param errors receives the reason of each error that is returned to a client
-     */
-    public record Backend(
-            Supplier<Optional<String>> clusterId,
-            TopicLookup topics,
-            PartitionGateway gateway,
-            LeaderView leaders,
-            ControllerClient controllerClient,
-            LeaderTransferClient leaderTransfers,
-            ProducerIdManager producerIds,
-            GroupCoordinatorClient groups,
-            InspectionService inspection,
-            IntPredicate alive,
-            HealthService health,
-            DiskReport disk,
-            ResponseMemoryPool responseMemory,
-            LongSupplier wallClockMillis,
-            Consumer<String> errors) {}
-
-    /**
      * Opens the client port. A graceful shutdown closes it and drains the requests in flight.
      *
      * @param nativeServer the server for the native protocol, which is started and stopped together with the port
      */
     public static CompletionStage<ServerBinding> bind(
-            ActorSystem<?> system, LiveSettings live, Backend backend, NativeProtocolServer nativeServer) {
+            ActorSystem<?> system, LiveSettings live, Apis apis, NativeProtocolServer nativeServer) {
         BrokerSettings settings = live.get();
         return Http.get(system)
                 .newServerAt(
@@ -94,7 +61,7 @@ public final class GrpcServer {
                 // Enable HTTP/2 only for this port. Akka HTTP mishandles the upgrade of an HTTP/1.1 connection, which
                 // clients such as Java's request, and then responds incorrectly or not at all.
                 .withSettings(ServerSettings.create(Adapter.toClassic(system)).withHttp2Enabled(true))
-                .bind(handler(system, live, backend, nativeServer))
+                .bind(handler(system, live, apis, nativeServer))
                 .thenApply(binding -> registerShutdownTasks(binding, system));
     }
 
@@ -112,38 +79,13 @@ public final class GrpcServer {
     }
 
     private static Function<HttpRequest, CompletionStage<HttpResponse>> handler(
-            ActorSystem<?> system, LiveSettings live, Backend backend, NativeProtocolServer nativeServer) {
+            ActorSystem<?> system, LiveSettings live, Apis apis, NativeProtocolServer nativeServer) {
         BrokerSettings settings = live.get();
-        ExceptionMapper exceptionMapper = new ExceptionMapper(backend.errors());
-        RequestTimeouts timeouts = new RequestTimeouts(settings.clientListener());
-        CallMemoryRegistry accounts = new CallMemoryRegistry(backend.responseMemory());
-        LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId());
-        FetchApi fetchApi = new FetchApi(
-                backend.topics(),
-                backend.gateway(),
-                leaders,
-                timeouts,
-                exceptionMapper,
-                settings.partition().fetchBytesMax(),
-                accounts,
-                system.executionContext());
+        ExceptionMapper exceptionMapper = apis.errors();
+        CallMemoryRegistry accounts = new CallMemoryRegistry(apis.responseMemory());
         MessageGrpcService messages = new MessageGrpcService(
-                new ProduceValidator(
-                        backend.topics(),
-                        () -> live.get().messageBytesMax(),
-                        settings.requestBytesMax(),
-                        settings.decompressedBytesMax(),
-                        backend.wallClockMillis()),
-                fetchApi,
-                backend.topics(),
-                backend.gateway(),
-                // The gateway enforces the limit across all connections.
-                new RequestMemoryPool(() -> live.get().clientListener().connectionBytesMax(), () -> Long.MAX_VALUE),
+                apis,
                 accounts,
-                leaders,
-                backend.producerIds(),
-                timeouts,
-                exceptionMapper,
                 settings.clientListener().inFlightRequestsMax(),
                 GetNativeEndpointResponse.newBuilder()
                         .setPort(settings.clientListener().nativePortForClients(nativeServer.port()))
@@ -154,20 +96,14 @@ public final class GrpcServer {
             return CompletableFuture.completedFuture(Done.getInstance());
         });
         AliasingSerializer.install();
-        ClusterGrpcService cluster = new ClusterGrpcService(
-                backend.topics(),
-                backend.leaders(),
-                backend.alive(),
-                backend.health(),
-                settings.diskReserve(),
-                backend.disk());
-        AdminGrpcService admin = admin(live, backend, timeouts);
-        GroupGrpcService groups = groups(backend, timeouts);
+        ClusterGrpcService cluster = new ClusterGrpcService(apis.cluster());
+        AdminGrpcService admin = new AdminGrpcService(apis.admin());
+        GroupGrpcService groups = new GroupGrpcService(apis.groups());
         Function<HttpRequest, CompletionStage<HttpResponse>> services = concat(
-                MessageServicePowerApiHandlerFactory.create(messages, exceptionMapper.handler(), system),
-                ClusterServicePowerApiHandlerFactory.create(cluster, exceptionMapper.handler(), system),
-                AdminServicePowerApiHandlerFactory.create(admin, exceptionMapper.handler(), system),
-                GroupServicePowerApiHandlerFactory.create(groups, exceptionMapper.handler(), system),
+                MessageServicePowerApiHandlerFactory.create(messages, GrpcErrors.handler(exceptionMapper), system),
+                ClusterServicePowerApiHandlerFactory.create(cluster, GrpcErrors.handler(exceptionMapper), system),
+                AdminServicePowerApiHandlerFactory.create(admin, GrpcErrors.handler(exceptionMapper), system),
+                GroupServicePowerApiHandlerFactory.create(groups, GrpcErrors.handler(exceptionMapper), system),
                 ServerReflection.create(
                         List.of(
                                 MessageService.description,
@@ -180,16 +116,14 @@ public final class GrpcServer {
                 () -> live.get().clientListener().connectionBytesMax(),
                 () -> live.get().clientListener().pendingBytesMax());
         serveNativeProtocol(
-                nativeServer,
-                new NativeApiHandler(messages, fetchApi, memory, exceptionMapper, settings.requestBytesMax()),
-                system,
-                settings);
+                nativeServer, new NativeApiHandler(apis, memory, settings.requestBytesMax()), system, settings);
         RequestMemoryPool unbounded = new RequestMemoryPool(() -> Long.MAX_VALUE, () -> Long.MAX_VALUE);
-        return new ClusterIdFilter(backend.clusterId(), exceptionMapper, system).around(request -> {
-            String connection = connectionOf(request);
+        return new ClusterIdFilter(apis.clusterId(), exceptionMapper, system).around(request -> {
+            ConnectionId connectionId = CallContexts.connectionOf(request);
+            String connection = connectionId.key();
             // Other requests are small, and must still get through when producers have filled the memory.
             RequestMemoryPool.Lease lease = (isCallTo(request, "Produce") ? memory : unbounded).open(connection);
-            HttpRequest limited = limit.applyTo(request, lease);
+            HttpRequest limited = limit.applyTo(CallContexts.attach(request, connectionId), lease);
             boolean carriesRecords =
                     isCallTo(request, "Produce") || isCallTo(request, "Fetch") || isCallTo(request, "Subscribe");
             return (carriesRecords ? accounts.serve(limited, connection, services) : services.apply(limited))
@@ -216,29 +150,6 @@ public final class GrpcServer {
                     nativeServer.close();
                     return Done.getInstance();
                 }));
-    }
-
-    static AdminGrpcService admin(LiveSettings live, Backend backend, RequestTimeouts timeouts) {
-        return new AdminGrpcService(
-                backend.topics(),
-                backend.controllerClient(),
-                backend.leaderTransfers(),
-                backend.leaders(),
-                backend.inspection(),
-                timeouts,
-                backend.alive(),
-                live);
-    }
-
-    static GroupGrpcService groups(Backend backend, RequestTimeouts timeouts) {
-        return new GroupGrpcService(
-                backend.topics(), backend.groups(), new HighWatermarkCache(backend.gateway()), timeouts);
-    }
-
-    private static String connectionOf(HttpRequest request) {
-        return request.getAttribute(AttributeKeys.remoteAddress)
-                .flatMap(address -> address.getAddress().map(host -> host + " " + address.getPort()))
-                .orElse("");
     }
 
     private static boolean isCallTo(HttpRequest request, String methods) {

@@ -1,6 +1,5 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.broker.listener.grpc.JsonActions;
 import java.util.List;
 
 /**

@@ -1,12 +1,12 @@
 package io.millrace.broker.listener.http;
 
-import io.millrace.broker.api.ApiError;
-import io.millrace.broker.api.Readiness;
-import io.millrace.broker.api.ReplicationWarnings;
+import io.millrace.broker.api.metadata.ReplicationWarnings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
 import io.millrace.broker.coordinator.group.state.GroupReply;
 import io.millrace.broker.coordinator.group.state.MemberSettings;
 import io.millrace.broker.coordinator.group.state.OffsetAndMetadata;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.routing.ActiveReassignment;
 import io.millrace.broker.routing.Leader;
 import io.millrace.broker.routing.PartitionKey;

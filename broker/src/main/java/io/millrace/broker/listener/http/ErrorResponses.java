@@ -1,8 +1,6 @@
 package io.millrace.broker.listener.http;
 
 import akka.http.javadsl.model.HttpResponse;
-import io.millrace.broker.listener.grpc.HttpErrors;
-import io.millrace.broker.listener.grpc.ProtoJson;
 import java.util.Map;
 
 /** The error responses of the HTTP API. */

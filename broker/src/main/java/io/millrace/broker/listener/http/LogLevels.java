@@ -4,7 +4,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import com.fasterxml.jackson.annotation.JsonProperty;
-import io.millrace.broker.api.ApiError;
+import io.millrace.broker.error.ApiError;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;

@@ -1,13 +1,12 @@
 package io.millrace.broker.listener.http;
 
 import akka.actor.setup.Setup;
-import io.millrace.broker.api.Readiness;
 import io.millrace.broker.cluster.controller.ControllerClient;
 import io.millrace.broker.config.DiskReserve;
 import io.millrace.broker.config.LiveSettings;
 import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
-import io.millrace.broker.listener.grpc.JsonActions;
 import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.observability.metrics.BrokerMetrics;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;

@@ -14,7 +14,7 @@ import akka.management.javadsl.ManagementRouteProvider;
 import akka.management.javadsl.ManagementRouteProviderSettings;
 import akka.stream.Materializer;
 import akka.stream.SystemMaterializer;
-import io.millrace.broker.api.ApiException;
+import io.millrace.broker.error.ApiException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;

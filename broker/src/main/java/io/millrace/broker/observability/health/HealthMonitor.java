@@ -6,7 +6,6 @@ import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
-import io.millrace.broker.api.Readiness;
 import io.millrace.broker.config.DiskReserve;
 import io.millrace.broker.routing.InspectionService;
 import io.millrace.broker.routing.LeaderView;

@@ -3,8 +3,8 @@ package io.millrace.broker.cluster.controller;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.millrace.broker.api.ApiError;
-import io.millrace.broker.api.ApiException;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

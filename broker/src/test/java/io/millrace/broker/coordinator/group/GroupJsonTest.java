@@ -2,9 +2,9 @@ package io.millrace.broker.coordinator.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.api.ApiError;
 import io.millrace.broker.coordinator.group.state.GroupCommand;
 import io.millrace.broker.coordinator.group.state.GroupReply;
+import io.millrace.broker.error.ApiError;
 import io.millrace.partition.raft.model.Payload;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;

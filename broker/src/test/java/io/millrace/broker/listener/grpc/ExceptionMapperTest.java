@@ -10,6 +10,7 @@ import akka.japi.Function;
 import akka.stream.StreamTcpException;
 import com.typesafe.config.ConfigFactory;
 import io.grpc.Status;
+import io.millrace.broker.api.request.ExceptionMapper;
 import java.util.concurrent.CancellationException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
@@ -26,8 +27,7 @@ class ExceptionMapperTest {
 
     private static Status.Code statusOf(Throwable thrown) {
         try {
-            Function<Throwable, akka.grpc.Trailers> handler = new ExceptionMapper(reason -> {})
-                    .handler()
+            Function<Throwable, akka.grpc.Trailers> handler = GrpcErrors.handler(new ExceptionMapper(reason -> {}))
                     .apply(KIT.system().classicSystem());
             return handler.apply(thrown).getStatus().getCode();
         } catch (Exception e) {

@@ -6,7 +6,8 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.rpc.ErrorInfo;
 import com.google.rpc.RetryInfo;
 import io.grpc.Status.Code;
-import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.request.ErrorDescriptions;
+import io.millrace.broker.error.ApiError;
 import io.millrace.partition.replica.api.TransferFailure;
 import io.millrace.protocol.record.Compression;
 import io.millrace.protocol.record.CompressionTypes;
@@ -361,7 +362,7 @@ class GrpcErrorsTest {
     @ParameterizedTest
     @MethodSource("table")
     void embeddedErrorMatchesContract(Row row) {
-        Error error = GrpcErrors.toErrorMessage(row.apiError());
+        Error error = ErrorDescriptions.toErrorMessage(row.apiError());
 
         assertThat(error.getStatusCode()).isEqualTo(row.code().value());
         assertThat(error.getReason()).isEqualTo(row.reason());
@@ -376,8 +377,8 @@ class GrpcErrorsTest {
         for (int i = 0; i < 1_000; i++) {
             errors.put(3 * i, new ApiError.CorruptBatch("x".repeat(100), i));
         }
-        Rejections rejections =
-                GrpcErrors.toErrorMessage(new ApiError.MessagesRejected(errors)).getRejections();
+        Rejections rejections = ErrorDescriptions.toErrorMessage(new ApiError.MessagesRejected(errors))
+                .getRejections();
         var trailers = GrpcErrors.trailers(new ApiError.MessagesRejected(errors));
 
         assertThat(rejections.getCount()).isEqualTo(1_000);

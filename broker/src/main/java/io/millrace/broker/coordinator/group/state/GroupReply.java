@@ -1,6 +1,6 @@
 package io.millrace.broker.coordinator.group.state;
 
-import io.millrace.broker.api.ApiError;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.List;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.millrace.broker.coordinator.group.state;
 
-import io.millrace.broker.api.ApiError;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.HashMap;

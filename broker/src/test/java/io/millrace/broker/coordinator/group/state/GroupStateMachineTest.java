@@ -2,8 +2,8 @@ package io.millrace.broker.coordinator.group.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.millrace.broker.api.ApiError;
 import io.millrace.broker.coordinator.group.assign.AssignorRegistry;
+import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionKey;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -1,0 +1,128 @@
+package io.millrace.broker.api;
+
+import io.millrace.broker.api.admin.AdminApi;
+import io.millrace.broker.api.admin.ClusterApi;
+import io.millrace.broker.api.fetch.FetchApi;
+import io.millrace.broker.api.group.GroupApi;
+import io.millrace.broker.api.memory.RequestMemoryPool;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.metadata.HighWatermarkCache;
+import io.millrace.broker.api.metadata.LeaderHints;
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.produce.ProduceApi;
+import io.millrace.broker.api.produce.ProduceValidator;
+import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.cluster.controller.ControllerClient;
+import io.millrace.broker.cluster.controller.LeaderTransferClient;
+import io.millrace.broker.cluster.controller.ProducerIdManager;
+import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.coordinator.group.GroupCoordinatorClient;
+import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.routing.InspectionService;
+import io.millrace.broker.routing.LeaderView;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.storage.DiskReport;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * All operations of a broker, as the listeners see them. Thread-safe.
+ *
+ * @param errors converts the failure of an operation to the error for the client, and counts it
+ * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
+ */
+public record Apis(
+        ProduceApi produce,
+        FetchApi fetch,
+        GroupApi groups,
+        AdminApi admin,
+        ClusterApi cluster,
+        ExceptionMapper errors,
+        ResponseMemoryPool responseMemory,
+        Supplier<Optional<String>> clusterId) {
+
+    /**
+     * The dependencies of the operations.
+     *
+     * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
+     * @param errors receives the reason of each error that is returned to a client
+     */
+    public record Backend(
+            Supplier<Optional<String>> clusterId,
+            TopicLookup topics,
+            PartitionGateway gateway,
+            LeaderView leaders,
+            ControllerClient controllerClient,
+            LeaderTransferClient leaderTransfers,
+            ProducerIdManager producerIds,
+            GroupCoordinatorClient groups,
+            InspectionService inspection,
+            IntPredicate alive,
+            HealthService health,
+            DiskReport disk,
+            ResponseMemoryPool responseMemory,
+            LongSupplier wallClockMillis,
+            Consumer<String> errors) {}
+
+    /**
+     * Creates the operations.
+     *
+     * @param executor runs work that must not block a router's thread, such as decoding records
+     */
+    public static Apis create(LiveSettings live, Backend backend, Executor executor) {
+        BrokerSettings settings = live.get();
+        ExceptionMapper errors = new ExceptionMapper(backend.errors());
+        RequestTimeouts timeouts = new RequestTimeouts(settings.clientListener());
+        LeaderHints leaders = new LeaderHints(backend.leaders(), settings.brokerId());
+        ProduceApi produce = new ProduceApi(
+                new ProduceValidator(
+                        backend.topics(),
+                        () -> live.get().messageBytesMax(),
+                        settings.requestBytesMax(),
+                        settings.decompressedBytesMax(),
+                        backend.wallClockMillis()),
+                backend.topics(),
+                backend.gateway(),
+                // The gateway enforces the limit across all connections.
+                new RequestMemoryPool(() -> live.get().clientListener().connectionBytesMax(), () -> Long.MAX_VALUE),
+                backend.responseMemory(),
+                leaders,
+                backend.producerIds(),
+                timeouts,
+                errors);
+        FetchApi fetch = new FetchApi(
+                backend.topics(),
+                backend.gateway(),
+                leaders,
+                timeouts,
+                errors,
+                settings.partition().fetchBytesMax(),
+                backend.responseMemory(),
+                executor);
+        GroupApi groups =
+                new GroupApi(backend.topics(), backend.groups(), new HighWatermarkCache(backend.gateway()), timeouts);
+        AdminApi admin = new AdminApi(
+                backend.topics(),
+                backend.controllerClient(),
+                backend.leaderTransfers(),
+                backend.leaders(),
+                backend.inspection(),
+                timeouts,
+                backend.alive(),
+                live);
+        ClusterApi cluster = new ClusterApi(
+                backend.topics(),
+                backend.leaders(),
+                backend.alive(),
+                backend.health(),
+                settings.diskReserve(),
+                backend.disk());
+        return new Apis(produce, fetch, groups, admin, cluster, errors, backend.responseMemory(), backend.clusterId());
+    }
+}

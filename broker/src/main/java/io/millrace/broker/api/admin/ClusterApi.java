@@ -1,0 +1,98 @@
+package io.millrace.broker.api.admin;
+
+import io.millrace.broker.api.metadata.MetadataConversions;
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.config.DiskReserve;
+import io.millrace.broker.observability.health.HealthReport;
+import io.millrace.broker.observability.health.HealthService;
+import io.millrace.broker.routing.LeaderView;
+import io.millrace.broker.storage.DiskReport;
+import io.millrace.controller.metadata.ClusterMetadata;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.Version;
+import io.millrace.protocol.v1.GetHealthRequest;
+import io.millrace.protocol.v1.GetHealthResponse;
+import io.millrace.protocol.v1.GetMetadataRequest;
+import io.millrace.protocol.v1.GetMetadataResponse;
+import io.millrace.protocol.v1.Problem;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.IntPredicate;
+
+/** The cluster metadata and health operations. They respond from local state, without contacting other brokers. */
+public final class ClusterApi {
+    private final TopicLookup topics;
+    private final LeaderView leaders;
+    private final IntPredicate alive;
+    private final HealthService health;
+    private final DiskReserve reserve;
+    private final DiskReport disk;
+
+    public ClusterApi(
+            TopicLookup topics,
+            LeaderView leaders,
+            IntPredicate alive,
+            HealthService health,
+            DiskReserve reserve,
+            DiskReport disk) {
+        this.topics = topics;
+        this.leaders = leaders;
+        this.alive = alive;
+        this.health = health;
+        this.reserve = reserve;
+        this.disk = disk;
+    }
+
+    public CompletionStage<GetMetadataResponse> getMetadata(GetMetadataRequest request, RequestContext context) {
+        ClusterMetadata known = topics.metadata();
+        GetMetadataResponse.Builder response = GetMetadataResponse.newBuilder();
+        known.clusterId().ifPresent(response::setClusterId);
+        known.controllerId().ifPresent(response::setControllerId);
+        known.brokers()
+                .values()
+                .forEach(broker ->
+                        response.addBrokers(MetadataConversions.broker(broker, alive.test(broker.brokerId()))));
+        List<TopicMetadata> requested = request.getTopicsCount() == 0
+                ? known.topics().values().stream()
+                        .filter(topic -> !TopicName.isInternal(topic.name()))
+                        .toList()
+                : request.getTopicsList().stream().distinct().map(topics::topic).toList();
+        requested.forEach(topic -> response.addTopics(MetadataConversions.topic(topic, leaders)));
+        return CompletableFuture.completedFuture(response.build());
+    }
+
+    public CompletionStage<GetHealthResponse> getHealth(GetHealthRequest request, RequestContext context) {
+        return health.check().thenApply(this::toResponse);
+    }
+
+    private GetHealthResponse toResponse(HealthReport report) {
+        GetHealthResponse.Builder response = GetHealthResponse.newBuilder()
+                .setBrokerId(report.brokerId())
+                .setStatus(GetHealthResponse.Status.valueOf(report.status().name()))
+                .setTimeMillis(System.currentTimeMillis())
+                .setLeaders(report.statistics().leaders())
+                .setReplicas(report.statistics().replicas())
+                .setUnderReplicated(report.statistics().underReplicated())
+                .setLagEntriesMax(report.statistics().lagEntriesMax())
+                .setDiskFreeBytes(disk.state().freeBytes())
+                .setDiskReserveBytes(reserve.bytes())
+                .setVersion(Version.TEXT);
+        for (HealthReport.Group group : report.problems()) {
+            Problem.Builder problem = response.addProblemsBuilder()
+                    .setName(group.problem().name())
+                    .setSeverity(
+                            GetHealthResponse.Status.valueOf(group.severity().name()))
+                    .setCount(group.count())
+                    .setSinceMillis(group.since().toEpochMilli())
+                    .setRemedy(group.remedy());
+            group.affected().forEach(one -> problem.addAffectedBuilder()
+                    .setSubject(one.subject())
+                    .setDetail(one.detail())
+                    .setSinceMillis(one.since().toEpochMilli()));
+        }
+        return response.build();
+    }
+}

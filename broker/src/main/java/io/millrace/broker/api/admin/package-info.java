@@ -1,0 +1,7 @@
+/**
+ * The operations that describe and change topics, brokers and the cluster: {@code AdminApi} and {@code ClusterApi}.
+ */
+@NullMarked
+package io.millrace.broker.api.admin;
+
+import org.jspecify.annotations.NullMarked;

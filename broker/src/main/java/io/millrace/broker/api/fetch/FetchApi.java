@@ -1,0 +1,363 @@
+package io.millrace.broker.api.fetch;
+
+import akka.NotUsed;
+import akka.stream.javadsl.Merge;
+import akka.stream.javadsl.Source;
+import io.millrace.broker.api.memory.OutboundResponse;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.metadata.HighWatermarkCache;
+import io.millrace.broker.api.metadata.LeaderHints;
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.ErrorDescriptions;
+import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.routing.PartitionCall;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionKey;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.partition.replica.api.ReadMode;
+import io.millrace.protocol.v1.FetchPartition;
+import io.millrace.protocol.v1.FetchRequest;
+import io.millrace.protocol.v1.FetchResponse;
+import io.millrace.protocol.v1.FetchStreamRequest;
+import io.millrace.protocol.v1.FetchStreamResponse;
+import io.millrace.protocol.v1.FetchedPartition;
+import io.millrace.protocol.v1.ListOffsetsRequest;
+import io.millrace.protocol.v1.ListOffsetsResponse;
+import io.millrace.protocol.v1.ReadFrom;
+import io.millrace.protocol.v1.SubscribePartition;
+import io.millrace.protocol.v1.SubscribeRequest;
+import io.millrace.protocol.v1.SubscribeResponse;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** The implementation of all reads: single-partition and multi-partition fetches, subscriptions and offset lookups. */
+public final class FetchApi {
+    /** How long a multi-partition fetch waits for slow partitions before it continues without them. */
+    private static final long SLOW_PARTITION_TIMEOUT_MILLIS = 100;
+
+    private final TopicLookup topics;
+    private final PartitionGateway gateway;
+    private final LeaderHints leaders;
+    private final RequestTimeouts timeouts;
+    private final ExceptionMapper exceptionMapper;
+    private final int bytesMax;
+    private final ResponseMemoryPool responseMemory;
+    private final HighWatermarkCache highWatermarks;
+    /** The executor for work that must not block the router's thread, which serves many requests. */
+    private final Executor executor;
+
+    /**
+     * Creates the API.
+     *
+     * @param bytesMax the limit per partition in one response
+     */
+    public FetchApi(
+            TopicLookup topics,
+            PartitionGateway gateway,
+            LeaderHints leaders,
+            RequestTimeouts timeouts,
+            ExceptionMapper exceptionMapper,
+            int bytesMax,
+            ResponseMemoryPool responseMemory,
+            Executor executor) {
+        this.topics = topics;
+        this.gateway = gateway;
+        this.leaders = leaders;
+        this.timeouts = timeouts;
+        this.exceptionMapper = exceptionMapper;
+        this.bytesMax = bytesMax;
+        this.responseMemory = responseMemory;
+        this.highWatermarks = new HighWatermarkCache(gateway);
+        this.executor = executor;
+    }
+
+    /**
+     * Starts a sequence of reads, such as a stream or a connection. The caller must close the context.
+     *
+     * @param zeroCopy whether batches may stay in files until they are sent; see {@link OutboundResponse#files}
+     */
+    public ReadContext open(RequestContext caller, boolean zeroCopy) {
+        return new ReadContext(
+                caller,
+                gateway,
+                highWatermarks,
+                responseMemory.open(caller.connection().key()),
+                zeroCopy);
+    }
+
+    /** Starts a sequence of reads whose responses are charged to an account that the listener has opened. */
+    public ReadContext open(RequestContext caller, ResponseMemoryPool.Account account) {
+        return new ReadContext(caller, gateway, highWatermarks, account, false);
+    }
+
+    /** Fetches once. The response is charged to the context's account until that is closed. */
+    public CompletionStage<FetchResponse> fetch(FetchRequest request, ReadContext context) {
+        ReadLimits limits = ReadLimits.of(request, bytesMax);
+        ResponseMemoryPool.Reservation reservation = context.newReservation();
+        try {
+            return fetch(
+                            request,
+                            limits,
+                            timeouts.timeoutMillis(context.caller(), limits.waitMillis()),
+                            context,
+                            reservation)
+                    .whenComplete((response, thrown) -> {
+                        if (thrown != null) {
+                            reservation.release();
+                        }
+                    })
+                    .thenApply(OutboundResponse::message);
+        } catch (RuntimeException e) {
+            reservation.release();
+            throw e;
+        }
+    }
+
+    /** Handles one request of a stream. The stage never fails: an error becomes part of the response. */
+    public CompletionStage<OutboundResponse<FetchStreamResponse>> fetchOne(
+            FetchStreamRequest message, ReadContext context) {
+        ResponseMemoryPool.Reservation reservation = context.newReservation();
+        FetchStreamResponse.Builder result =
+                FetchStreamResponse.newBuilder().setCorrelationId(message.getCorrelationId());
+        try {
+            FetchRequest request = message.getRequest();
+            ReadLimits limits = ReadLimits.of(request, bytesMax);
+            long timeoutMillis = timeouts.timeoutMillisOf(message.getTimeoutMillis(), limits.waitMillis());
+            return fetch(request, limits, timeoutMillis, context, reservation)
+                    .handle((response, thrown) -> thrown == null
+                            ? new OutboundResponse<>(
+                                    result.setResponse(response.message()).build(),
+                                    response.files(),
+                                    reservation::release)
+                            : failed(result, thrown, reservation));
+        } catch (RuntimeException e) {
+            return CompletableFuture.completedFuture(failed(result, e, reservation));
+        }
+    }
+
+    private OutboundResponse<FetchStreamResponse> failed(
+            FetchStreamResponse.Builder result, Throwable thrown, ResponseMemoryPool.Reservation reservation) {
+        reservation.release();
+        return new OutboundResponse<>(
+                result.setError(ErrorDescriptions.toErrorMessage(exceptionMapper.toApiError(thrown)))
+                        .build(),
+                () -> {});
+    }
+
+    private CompletionStage<OutboundResponse<FetchResponse>> fetch(
+            FetchRequest request,
+            ReadLimits limits,
+            long timeoutMillis,
+            ReadContext context,
+            ResponseMemoryPool.Reservation reservation) {
+        FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
+        ReadMode mode = mode(request.getReadFrom(), request.getLinearizable());
+        long now = gateway.nowMillis();
+        long deadline = now + timeoutMillis;
+        // End the wait before the deadline, so that the client gets an empty response instead of a timeout.
+        long waitUntil = now + Math.min(limits.waitMillis(), timeoutMillis * 9 / 10);
+        if (request.getPartitionsCount() > 0) {
+            return fetchMany(request, limits, waitUntil, deadline, mode, context, reservation)
+                    .thenApply(response -> new OutboundResponse<>(response, reservation::release));
+        }
+        PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
+        int slicedBytesMax = context.zeroCopy() && format == FetchRequest.Format.RECORD_BATCHES ? limits.maxBytes() : 0;
+        CompletionStage<PartitionReply.Fetched> fetched = context.fetch(
+                target,
+                new PartitionRequest.Fetch(
+                        request.getOffset(), limits.maxBytes(), limits.minBytes(), waitUntil, mode, slicedBytesMax),
+                deadline,
+                reservation);
+        Function<PartitionReply.Fetched, OutboundResponse<FetchResponse>> response = found -> {
+            FetchResult result = FetchResult.of(found, format, request.getOffset(), limits.maxBytes());
+            reservation.resize(result.heapBytes());
+            return new OutboundResponse<>(
+                    result.response(target, mode.anyReplica() ? OptionalInt.empty() : leaders.remoteLeader(target)),
+                    found.batches().files(),
+                    reservation::release);
+        };
+        return format == FetchRequest.Format.RECORD_BATCHES
+                ? fetched.thenApply(response) // cheap, because batches are not decoded
+                : fetched.thenApplyAsync(response, executor);
+    }
+
+    private CompletionStage<FetchResponse> fetchMany(
+            FetchRequest request,
+            ReadLimits limits,
+            long waitUntil,
+            long deadline,
+            ReadMode mode,
+            ReadContext context,
+            ResponseMemoryPool.Reservation reservation) {
+        if (!request.getTopic().isEmpty()) {
+            throw ReadLimits.invalid("partitions", "cannot be combined with topic, partition and offset");
+        }
+        ReadLimits.checkPartitions(request.getPartitionsCount());
+        Map<PartitionKey, Integer> granted = new ConcurrentHashMap<>();
+        MultiPartitionFetch multiFetch = new MultiPartitionFetch(
+                request.getPartitionsList().stream()
+                        .map(requested -> fetchSpec(
+                                requested, limits.ofPartition(requested.getMaxBytes(), request.getPartitionsCount())))
+                        .toList(),
+                limits.minBytes(),
+                limits.waitMillis() > 0,
+                (target, offset, maxBytes, minBytes, waits) -> {
+                    PartitionRequest.Fetch fetch =
+                            new PartitionRequest.Fetch(offset, maxBytes, minBytes, waits ? waitUntil : 0, mode);
+                    try {
+                        // A delayed fetch reuses the memory that was reserved for the first attempt.
+                        PartitionCall call = waits
+                                ? context.send(
+                                        target,
+                                        fetch.withMaxBytes(granted.getOrDefault(target.key(), maxBytes)),
+                                        deadline)
+                                : context.send(target, fetch, deadline, reservation);
+                        granted.put(target.key(), ((PartitionRequest.Fetch) call.request()).maxBytes());
+                        return new MultiPartitionFetch.PendingFetch(call.response(), call::cancel);
+                    } catch (ApiException e) {
+                        return new MultiPartitionFetch.PendingFetch(CompletableFuture.failedFuture(e), () -> {});
+                    }
+                },
+                exceptionMapper::toApiError);
+        CompletionStage<List<MultiPartitionFetch.Outcome>> outcomes = multiFetch.start();
+        CompletableFuture.delayedExecutor(SLOW_PARTITION_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS, executor)
+                .execute(multiFetch::skipSlowPartitions);
+        return outcomes.thenApplyAsync(
+                all -> response(all, request.getFormat(), limits.maxBytes(), reservation), executor);
+    }
+
+    private MultiPartitionFetch.FetchSpec fetchSpec(FetchPartition requested, int maxBytes) {
+        try {
+            PartitionTarget target = topics.partition(topics.topic(requested.getTopic()), requested.getPartition());
+            return new MultiPartitionFetch.FetchSpec(
+                    requested.getTopic(), requested.getPartition(), requested.getOffset(), maxBytes, target, null);
+        } catch (ApiException e) {
+            return new MultiPartitionFetch.FetchSpec(
+                    requested.getTopic(), requested.getPartition(), requested.getOffset(), maxBytes, null, e.error());
+        }
+    }
+
+    /** Builds the response in request order. Partitions that no longer fit get only their offsets. */
+    private static FetchResponse response(
+            List<MultiPartitionFetch.Outcome> outcomes,
+            FetchRequest.Format format,
+            int maxBytes,
+            ResponseMemoryPool.Reservation reservation) {
+        FetchResponse.Builder response = FetchResponse.newBuilder();
+        long heapBytes = 0;
+        long remaining = maxBytes;
+        for (MultiPartitionFetch.Outcome outcome : outcomes) {
+            MultiPartitionFetch.FetchSpec spec = outcome.spec();
+            PartitionReply.Fetched fetched = outcome.fetched();
+            ApiError error = outcome.error();
+            PartitionTarget target = spec.target();
+            if (error != null || fetched == null || target == null) {
+                response.addPartitions(failed(spec, error));
+                continue;
+            }
+            int size = fetched.batches().sizeBytes();
+            boolean fits = size <= remaining || remaining == maxBytes;
+            FetchResult result =
+                    FetchResult.of(fits ? fetched : fetched.withoutBatches(), format, spec.offset(), spec.maxBytes());
+            remaining -= fits ? Math.max(size, result.sizeBytes()) : 0; // compressed batches may grow a thousandfold
+            heapBytes += result.heapBytes();
+            response.addPartitions(result.partition(target));
+        }
+        reservation.resize(heapBytes);
+        return response.build();
+    }
+
+    private static FetchedPartition failed(MultiPartitionFetch.FetchSpec spec, @Nullable ApiError error) {
+        ApiError reported = error == null ? new ApiError.UnknownTopic(spec.topic()) : error;
+        return FetchResult.failed(spec.topic(), spec.partition(), spec.offset(), reported);
+    }
+
+    /** Streams the records of partitions. The context is closed when the stream ends. */
+    public Source<SubscribeResponse, NotUsed> subscribe(SubscribeRequest request, ReadContext context) {
+        topics.metadata(); // throws if this broker is not ready
+        ReadLimits.checkPartitions(request.getPartitionsCount());
+        FetchRequest.Format format = ReadLimits.requireKnown(request.getFormat());
+        ReadMode mode = mode(request.getReadFrom(), false);
+        Set<List<Object>> names = new HashSet<>();
+        for (SubscribePartition spec : request.getPartitionsList()) {
+            if (!names.add(List.of(spec.getTopic(), spec.getPartition()))) {
+                throw ReadLimits.invalid(
+                        "partitions", spec.getTopic() + "-" + spec.getPartition() + " is listed more than once");
+            }
+        }
+        int total = ReadLimits.bytes(request.getMaxBytes(), bytesMax, Integer.MAX_VALUE);
+        int share = Math.min(bytesMax, ReadLimits.share(total, request.getPartitionsCount()));
+        List<Source<OutboundResponse<SubscribeResponse>, NotUsed>> partitions = request.getPartitionsList().stream()
+                .map(spec -> new PartitionSubscription(
+                                spec,
+                                share,
+                                format,
+                                mode,
+                                topics,
+                                gateway,
+                                timeouts.defaultTimeout(),
+                                exceptionMapper::toApiError,
+                                executor,
+                                context)
+                        .source())
+                .toList();
+        return merged(partitions)
+                .via(new OutboundResponse.SendStage<>())
+                .watchTermination((notUsed, done) -> OutboundResponse.onStreamEnd(done, context::close));
+    }
+
+    private static <T> Source<T, NotUsed> merged(List<Source<T, NotUsed>> sources) {
+        return switch (sources.size()) {
+            case 1 -> sources.get(0);
+            case 2 -> Source.combine(sources.get(0), sources.get(1), List.of(), Merge::create);
+            default ->
+                Source.combine(
+                        sources.get(0), sources.get(1), List.copyOf(sources.subList(2, sources.size())), Merge::create);
+        };
+    }
+
+    public CompletionStage<ListOffsetsResponse> listOffsets(ListOffsetsRequest request, RequestContext context) {
+        PartitionTarget target = topics.partition(topics.topic(request.getTopic()), request.getPartition());
+        OptionalLong timestamp =
+                request.hasTimestampMillis() ? OptionalLong.of(request.getTimestampMillis()) : OptionalLong.empty();
+        ReadMode mode = mode(request.getReadFrom(), request.getLinearizable());
+        long deadline = gateway.nowMillis() + timeouts.timeoutMillis(context);
+        return gateway.send(target, new PartitionRequest.Offsets(timestamp, mode), deadline)
+                .response()
+                .thenApply(reply -> response((PartitionReply.Offsets) reply));
+    }
+
+    private static ListOffsetsResponse response(PartitionReply.Offsets offsets) {
+        ListOffsetsResponse.Builder response = ListOffsetsResponse.newBuilder()
+                .setEarliest(offsets.logStartOffset())
+                .setLatest(offsets.highWatermark());
+        offsets.atTimestamp().ifPresent(found -> response.setOffsetAtTimestamp(found.offset())
+                .setTimestampMillis(found.timestampMillis()));
+        return response.build();
+    }
+
+    private static ReadMode mode(ReadFrom from, boolean linearizable) {
+        return switch (from) {
+            case LEADER -> new ReadMode(false, linearizable);
+            case ANY_REPLICA -> new ReadMode(true, linearizable);
+            case UNRECOGNIZED -> throw ReadLimits.invalid("read_from", "unknown value");
+        };
+    }
+}

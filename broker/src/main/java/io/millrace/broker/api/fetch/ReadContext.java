@@ -1,0 +1,117 @@
+package io.millrace.broker.api.fetch;
+
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.metadata.HighWatermarkCache;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.routing.PartitionCall;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.partition.replica.api.PartitionReply;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * The reads of one client call. It keeps them within the call's response memory, and cancels them when the call ends.
+ * Thread-safe.
+ */
+public final class ReadContext {
+    private final RequestContext caller;
+    private final PartitionGateway gateway;
+    private final HighWatermarkCache highWatermarks;
+    private final ResponseMemoryPool.Account memory;
+    private final boolean zeroCopy;
+    private final Set<PartitionCall> inFlight = ConcurrentHashMap.newKeySet();
+
+    /**
+     * Creates a context.
+     *
+     * @param zeroCopy whether batches may stay in files until they are sent
+     */
+    ReadContext(
+            RequestContext caller,
+            PartitionGateway gateway,
+            HighWatermarkCache highWatermarks,
+            ResponseMemoryPool.Account memory,
+            boolean zeroCopy) {
+        this.caller = caller;
+        this.gateway = gateway;
+        this.highWatermarks = highWatermarks;
+        this.memory = memory;
+        this.zeroCopy = zeroCopy;
+    }
+
+    RequestContext caller() {
+        return caller;
+    }
+
+    boolean zeroCopy() {
+        return zeroCopy;
+    }
+
+    /** Creates a reservation for one response, which may cover several reads. */
+    ResponseMemoryPool.Reservation newReservation() {
+        return memory.newReservation();
+    }
+
+    /** Fetches records. If there are too few and the fetch may wait, waits for more. */
+    CompletionStage<PartitionReply.Fetched> fetch(
+            PartitionTarget target,
+            PartitionRequest.Fetch fetch,
+            long deadlineMillis,
+            ResponseMemoryPool.Reservation reservation) {
+        if (fetch.waitUntilMillis() <= gateway.nowMillis() || highWatermarks.get(target.key()) >= 0) {
+            return fetched(send(target, fetch, deadlineMillis, reservation));
+        }
+        // Hold memory only while reading the available records. A waiting fetch needs none yet.
+        int reserved = reservation.reserve(fetch.maxBytes());
+        return fetched(send(target, fetch.withoutWait().withMaxBytes(reserved), deadlineMillis))
+                .thenCompose(found -> {
+                    if (found.batches().sizeBytes() >= fetch.minBytes()) {
+                        return CompletableFuture.completedFuture(found);
+                    }
+                    reservation.shrink(reserved);
+                    // send() also updates the cache, but its callback may run after this one.
+                    highWatermarks.update(target.key(), found.highWatermark());
+                    return fetched(send(target, fetch, deadlineMillis, reservation));
+                });
+    }
+
+    private static CompletionStage<PartitionReply.Fetched> fetched(PartitionCall call) {
+        return call.response().thenApply(PartitionReply.Fetched.class::cast);
+    }
+
+    /** Sends a fetch. A fetch at the end of the log reserves no memory until records arrive. */
+    PartitionCall send(
+            PartitionTarget target,
+            PartitionRequest.Fetch fetch,
+            long deadlineMillis,
+            ResponseMemoryPool.Reservation reservation) {
+        long end = highWatermarks.get(target.key());
+        boolean hasRecords = end < 0 || fetch.offset() < end;
+        PartitionRequest.Fetch limited = hasRecords ? fetch.withMaxBytes(reservation.reserve(fetch.maxBytes())) : fetch;
+        return send(target, limited, deadlineMillis);
+    }
+
+    PartitionCall send(PartitionTarget target, PartitionRequest request, long deadlineMillis) {
+        PartitionCall call = gateway.send(target, request, deadlineMillis);
+        inFlight.add(call);
+        var unused = call.response().whenComplete((reply, thrown) -> {
+            inFlight.remove(call);
+            if (reply instanceof PartitionReply.Fetched fetched) {
+                highWatermarks.update(target.key(), fetched.highWatermark());
+            } else if (reply instanceof PartitionReply.Offsets offsets) {
+                highWatermarks.update(target.key(), offsets.highWatermark());
+            }
+        });
+        return call;
+    }
+
+    /** Releases the memory and cancels all requests in flight, because the call has ended. */
+    public void close() {
+        memory.close();
+        Set.copyOf(inFlight).forEach(PartitionCall::cancel);
+    }
+}

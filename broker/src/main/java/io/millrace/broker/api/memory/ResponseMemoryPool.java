@@ -1,0 +1,159 @@
+package io.millrace.broker.api.memory;
+
+import io.millrace.broker.error.ApiError;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.LongSupplier;
+
+/**
+ * The memory budget for responses. Memory is reserved before records are read or written, and is held until the
+ * connection has accepted the response, however long that takes.
+ *
+ * <p>A connection may hold an eighth of the free memory, or a single response. Stalled clients therefore leave memory
+ * for new ones, and each connection gets more when there are few (Choudhury and Hahne, "Dynamic queue length thresholds
+ * for shared-memory packet switches", 1998). Thread-safe.
+ */
+public final class ResponseMemoryPool {
+    private static final int CONNECTION_SHARE_DIVISOR = 8;
+    /**
+     * One response gets this fraction of its connection's remaining share, so that later responses shrink instead of
+     * failing.
+     */
+    private static final int RESPONSE_SHARE_DIVISOR = 4;
+    /** The smallest reservation that is worth a fetch. */
+    private static final int RESERVATION_BYTES_MIN = 16 << 10;
+
+    private final LongSupplier bytesMax;
+    private final Map<String, Long> connections = new HashMap<>();
+    private long bytes;
+
+    /**
+     * Creates a pool.
+     *
+     * @param bytesMax supplies the current limit; read for each response
+     */
+    public ResponseMemoryPool(LongSupplier bytesMax) {
+        this.bytesMax = bytesMax;
+    }
+
+    public synchronized long bytes() {
+        return bytes;
+    }
+
+    /** Opens an account for the responses of one call. */
+    public Account open(String connection) {
+        return new Account(connection);
+    }
+
+    /**
+     * Returns how many more bytes the connection may reserve.
+     *
+     * @param heldByResponse the bytes already held for this response; if the connection holds nothing else, it may use
+     *     all free memory
+     */
+    private long availableFor(String connection, long heldByResponse) {
+        long free = bytesMax.getAsLong() - bytes;
+        long held = connections.getOrDefault(connection, 0L);
+        return held == heldByResponse ? free : free / CONNECTION_SHARE_DIVISOR - held;
+    }
+
+    private void add(String connection, long size) {
+        bytes += size;
+        connections.merge(connection, size, (held, more) -> held + more == 0 ? null : held + more);
+    }
+
+    /** The memory held by all responses of one call. */
+    public final class Account {
+        private final String connection;
+        private long held;
+        private boolean closed;
+
+        private Account(String connection) {
+            this.connection = connection;
+        }
+
+        public String connection() {
+            return connection;
+        }
+
+        /** Creates an empty reservation for one response. */
+        public Reservation newReservation() {
+            return new Reservation(this);
+        }
+
+        /** Releases all memory, because the call has ended. */
+        public void close() {
+            synchronized (ResponseMemoryPool.this) {
+                change(-held);
+                closed = true;
+            }
+        }
+
+        private void change(long size) {
+            if (size != 0 && !closed) {
+                held += size;
+                add(connection, size);
+            }
+        }
+    }
+
+    /** The memory held by one response. */
+    public final class Reservation {
+        private final Account account;
+        private long held;
+
+        private Reservation(Account account) {
+            this.account = account;
+        }
+
+        /**
+         * Reserves memory for records that are about to be read.
+         *
+         * @return the number of bytes granted, which may be fewer than requested
+         * @throws io.millrace.broker.error.ApiException OVERLOADED if not even the minimum is available
+         */
+        public int reserve(int requested) {
+            synchronized (ResponseMemoryPool.this) {
+                long available = availableFor(account.connection, held);
+                int granted =
+                        (int) Math.min(requested, Math.max(RESERVATION_BYTES_MIN, available / RESPONSE_SHARE_DIVISOR));
+                hold(held + granted, available);
+                return granted;
+            }
+        }
+
+        /**
+         * Sets the reservation to the actual size of the complete response.
+         *
+         * @throws io.millrace.broker.error.ApiException OVERLOADED if the response is larger than the reservation and
+         *     does not fit
+         */
+        public void resize(long size) {
+            synchronized (ResponseMemoryPool.this) {
+                hold(size, availableFor(account.connection, held));
+            }
+        }
+
+        public void release() {
+            resize(0);
+        }
+
+        /** Releases a part of the reservation that was not used. */
+        public void shrink(int size) {
+            synchronized (ResponseMemoryPool.this) {
+                hold(Math.max(0, held - size), 0);
+            }
+        }
+
+        private void hold(long size, long available) {
+            if (size > held && size - held > available) {
+                throw new ApiError.Overloaded(
+                                "too many responses are waiting for clients to read them, on this or other connections",
+                                bytesMax.getAsLong())
+                        .asException();
+            }
+            account.change(size - held);
+            held = size;
+        }
+    }
+}

@@ -1,0 +1,209 @@
+package io.millrace.broker.api.produce;
+
+import io.millrace.broker.api.memory.OutboundResponse;
+import io.millrace.broker.api.memory.RequestMemoryPool;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.metadata.LeaderHints;
+import io.millrace.broker.api.metadata.MetadataConversions;
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.api.request.ErrorDescriptions;
+import io.millrace.broker.api.request.ExceptionMapper;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestTimeouts;
+import io.millrace.broker.cluster.controller.ProducerIdManager;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.partition.producer.DuplicateRecord;
+import io.millrace.partition.replica.api.PartitionReply;
+import io.millrace.protocol.v1.InitProducerRequest;
+import io.millrace.protocol.v1.InitProducerResponse;
+import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.ProduceResponse;
+import io.millrace.protocol.v1.ProduceStreamRequest;
+import io.millrace.protocol.v1.ProduceStreamResponse;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/** The operations that write records. */
+public final class ProduceApi {
+    private static final long NOTHING_WRITTEN = -1;
+    /**
+     * Smaller produce responses are not accounted for. Their number is bounded, and they must still get through when
+     * consumers have filled the memory.
+     */
+    private static final long ACCOUNTED_BYTES_MIN = 1 << 10;
+
+    private final ProduceValidator validator;
+    private final TopicLookup topics;
+    private final PartitionGateway gateway;
+    private final RequestMemoryPool pending;
+    private final ResponseMemoryPool responseMemory;
+    private final LeaderHints leaders;
+    private final ProducerIdManager producerIds;
+    private final RequestTimeouts timeouts;
+    private final ExceptionMapper exceptionMapper;
+
+    /**
+     * Creates the API.
+     *
+     * @param pending accounts for records until their partition has responded
+     */
+    public ProduceApi(
+            ProduceValidator validator,
+            TopicLookup topics,
+            PartitionGateway gateway,
+            RequestMemoryPool pending,
+            ResponseMemoryPool responseMemory,
+            LeaderHints leaders,
+            ProducerIdManager producerIds,
+            RequestTimeouts timeouts,
+            ExceptionMapper exceptionMapper) {
+        this.validator = validator;
+        this.topics = topics;
+        this.gateway = gateway;
+        this.pending = pending;
+        this.responseMemory = responseMemory;
+        this.leaders = leaders;
+        this.producerIds = producerIds;
+        this.timeouts = timeouts;
+        this.exceptionMapper = exceptionMapper;
+    }
+
+    /** Starts a sequence of writes, such as a stream or a connection. The caller must close the context. */
+    public WriteContext open(RequestContext caller) {
+        return open(caller, responseMemory.open(caller.connection().key()));
+    }
+
+    /** Starts a sequence of writes whose responses are charged to an account that the listener has opened. */
+    public WriteContext open(RequestContext caller, ResponseMemoryPool.Account account) {
+        return new WriteContext(caller, gateway, pending, account);
+    }
+
+    /** Writes one request. The response is charged to the context's account until that is closed. */
+    public CompletionStage<ProduceResponse> produce(ProduceRequest request, WriteContext context) {
+        ResponseMemoryPool.Reservation reservation = context.newReservation();
+        try {
+            return produce(request, timeouts.timeoutMillis(context.caller()), context, reservation)
+                    .whenComplete((response, thrown) -> {
+                        if (thrown != null) {
+                            reservation.release();
+                        }
+                    });
+        } catch (RuntimeException e) {
+            reservation.release();
+            throw e;
+        }
+    }
+
+    /**
+     * Handles one request of a stream. Calls must be sequential, so that each partition's requests stay in order. The
+     * stage never fails: an error becomes part of the response.
+     */
+    public CompletionStage<OutboundResponse<ProduceStreamResponse>> produceOne(
+            ProduceStreamRequest request, WriteContext context) {
+        long id = request.getCorrelationId(); // retain only the id, not the request, while waiting for the response
+        ResponseMemoryPool.Reservation reservation = context.newReservation();
+        try {
+            return produce(
+                            request.getRequest(),
+                            timeouts.timeoutMillisOf(request.getTimeoutMillis()),
+                            context,
+                            reservation)
+                    .handle((response, thrown) -> thrown == null
+                            ? streamResponse(id).setResponse(response).build()
+                            : failed(id, thrown))
+                    .thenApply(streamResponse -> new OutboundResponse<>(streamResponse, reservation::release));
+        } catch (RuntimeException e) {
+            return CompletableFuture.completedFuture(
+                    new OutboundResponse<>(rejection(id, e, reservation), reservation::release));
+        }
+    }
+
+    /** Reserves the response's memory before writing, because the request cannot be rejected afterwards. */
+    private CompletionStage<ProduceResponse> produce(
+            ProduceRequest request,
+            long timeoutMillis,
+            WriteContext context,
+            ResponseMemoryPool.Reservation reservation) {
+        ProduceValidator.ValidatedProduce accepted = validator.validate(request);
+        reserveIfLarge(reservation, accepted.responseBytesMax());
+        PartitionRequest.Produce produce = accepted.produce();
+        return produce == null
+                ? CompletableFuture.completedFuture(nothingWritten(accepted))
+                : context.send(accepted.target(), produce, gateway.nowMillis() + timeoutMillis)
+                        .thenApply(reply -> produced(accepted, reply));
+    }
+
+    /**
+     * Builds the error response for a request that wrote nothing. Returns OVERLOADED instead if there is no memory for
+     * its list of invalid messages.
+     */
+    private ProduceStreamResponse rejection(
+            long id, RuntimeException cause, ResponseMemoryPool.Reservation reservation) {
+        reservation.release();
+        ProduceStreamResponse rejection = failed(id, cause);
+        try {
+            reserveIfLarge(
+                    reservation,
+                    ValidationResults.ERROR_BYTES
+                            * rejection.getError().getRejections().getFirstCount());
+            return rejection;
+        } catch (ApiException full) {
+            return failed(id, full);
+        }
+    }
+
+    private static void reserveIfLarge(ResponseMemoryPool.Reservation reservation, long bytes) {
+        if (bytes >= ACCOUNTED_BYTES_MIN) {
+            reservation.resize(bytes);
+        }
+    }
+
+    public CompletionStage<InitProducerResponse> initProducer(InitProducerRequest request, RequestContext context) {
+        topics.metadata(); // throws if this broker is not ready
+        return producerIds.next().thenApply(id -> InitProducerResponse.newBuilder()
+                .setProducerId(id)
+                .build());
+    }
+
+    private ProduceResponse produced(ProduceValidator.ValidatedProduce accepted, PartitionReply reply) {
+        PartitionReply.Produced produced = (PartitionReply.Produced) reply;
+        List<DuplicateRecord> duplicates = produced.duplicates();
+        ProduceResponse.Builder response = response(accepted, produced.baseOffset(), duplicates)
+                .setRecordCount(produced.recordCount() - duplicates.size())
+                .setDuplicate(produced.repeated());
+        duplicates.forEach(duplicate -> response.addDuplicatesBuilder()
+                .setRecord(duplicate.recordIndex())
+                .setOffset(duplicate.offset()));
+        leaders.remoteLeader(accepted.target()).ifPresent(response::setLeader);
+        return response.build();
+    }
+
+    private static ProduceResponse nothingWritten(ProduceValidator.ValidatedProduce accepted) {
+        return response(accepted, NOTHING_WRITTEN, List.of()).build();
+    }
+
+    private static ProduceResponse.Builder response(
+            ProduceValidator.ValidatedProduce accepted, long baseOffset, List<DuplicateRecord> duplicates) {
+        ProduceResponse.Builder response = ProduceResponse.newBuilder()
+                .setPartition(accepted.target().partition())
+                .setBaseOffset(baseOffset)
+                .setFlushPolicy(MetadataConversions.flushPolicy(
+                        accepted.settings().flush().when()));
+        return accepted.resultPerMessage()
+                ? response.addAllResults(accepted.messages().results(baseOffset, duplicates))
+                : response;
+    }
+
+    private ProduceStreamResponse failed(long id, Throwable thrown) {
+        return streamResponse(id)
+                .setError(ErrorDescriptions.toErrorMessage(exceptionMapper.toApiError(thrown)))
+                .build();
+    }
+
+    private static ProduceStreamResponse.Builder streamResponse(long id) {
+        return ProduceStreamResponse.newBuilder().setCorrelationId(id);
+    }
+}

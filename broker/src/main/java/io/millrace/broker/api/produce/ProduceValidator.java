@@ -1,0 +1,396 @@
+package io.millrace.broker.api.produce;
+
+import com.google.protobuf.ByteString;
+import io.millrace.broker.api.metadata.TopicLookup;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.controller.metadata.TopicSettings;
+import io.millrace.partition.raft.model.Payload;
+import io.millrace.partition.replica.produce.ContentHashes;
+import io.millrace.protocol.Bytes;
+import io.millrace.protocol.KeyPartitioner;
+import io.millrace.protocol.TopicName;
+import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.record.CorruptRecordBatchException;
+import io.millrace.protocol.record.Header;
+import io.millrace.protocol.record.RecordBatch;
+import io.millrace.protocol.record.RecordBatchBuilder;
+import io.millrace.protocol.record.RecordBatches;
+import io.millrace.protocol.record.RecordCursor;
+import io.millrace.protocol.v1.ProduceRequest;
+import io.millrace.protocol.v1.Record;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The validator that turns a produce request into the batches that a leader appends. All record validation happens
+ * here, and leaders and followers trust the result.
+ */
+public final class ProduceValidator {
+    private static final String TIMESTAMP_FIELD = "records.timestamp_millis";
+
+    /** The approximate heap size of one duplicate's entry in the response. */
+    private static final long DUPLICATE_BYTES = 40;
+
+    private final TopicLookup topics;
+    private final IntSupplier messageBytesMax;
+    private final int requestBytesMax;
+    private final int decompressedBytesMax;
+    private final LongSupplier wallClockMillis;
+    /** The round-robin counter of each topic, for requests without a key. */
+    private final Map<Long, AtomicInteger> roundRobinCounters = new ConcurrentHashMap<>();
+
+    /**
+     * Creates a validator.
+     *
+     * @param messageBytesMax supplies the current record size limit; read for each request
+     * @param decompressedBytesMax the limit on the decompressed size of all compressed batches in one request
+     */
+    public ProduceValidator(
+            TopicLookup topics,
+            IntSupplier messageBytesMax,
+            int requestBytesMax,
+            int decompressedBytesMax,
+            LongSupplier wallClockMillis) {
+        this.topics = topics;
+        this.messageBytesMax = messageBytesMax;
+        this.requestBytesMax = requestBytesMax;
+        this.decompressedBytesMax = decompressedBytesMax;
+        this.wallClockMillis = wallClockMillis;
+    }
+
+    /**
+     * A validated request.
+     *
+     * @param produce the request for the partition, or null if no message is valid
+     * @param resultPerMessage whether the response has a result for each message
+     */
+    record ValidatedProduce(
+            TopicSettings settings,
+            PartitionTarget target,
+            PartitionRequest.@Nullable Produce produce,
+            ValidationResults messages,
+            boolean resultPerMessage) {
+        /**
+         * Returns the approximate maximum heap size of the response. With small records, it is many times the size of
+         * the request.
+         */
+        long responseBytesMax() {
+            long duplicatesBytes = settings.deduplication().isPresent() ? DUPLICATE_BYTES * messages.recordCount() : 0;
+            return duplicatesBytes + (resultPerMessage ? messages.resultsBytes() : 0);
+        }
+    }
+
+    /**
+     * Validates all messages, and continues after an invalid one.
+     *
+     * @throws io.millrace.broker.error.ApiException if the request is rejected
+     */
+    ValidatedProduce validate(ProduceRequest request) {
+        if (TopicName.isInternal(request.getTopic())) {
+            throw new ApiError.InvalidRequest("topic", "clients cannot write to internal topics").asException();
+        }
+        TopicMetadata topic = topics.topic(request.getTopic());
+        if (request.getMode() == ProduceRequest.Mode.UNRECOGNIZED) {
+            throw new ApiError.InvalidRequest("mode", "unknown mode " + request.getModeValue()).asException();
+        }
+        TopicSettings settings = TopicSettings.of(topic.settings());
+        return switch (request.getPayloadCase()) {
+            case RECORDS -> validateRecords(topic, settings, request);
+            case RECORD_BATCHES -> validateBatches(topic, settings, request);
+            case PAYLOAD_NOT_SET -> throw new ApiError.EmptyBatch().asException();
+        };
+    }
+
+    private static boolean isPartial(ProduceRequest request) {
+        return request.getMode() == ProduceRequest.Mode.PARTIAL;
+    }
+
+    /**
+     * Builds the validated request.
+     *
+     * @param plainBytes the uncompressed size of the valid messages
+     */
+    private ValidatedProduce buildResult(
+            TopicSettings settings,
+            PartitionTarget target,
+            ProduceRequest request,
+            ValidationResults messages,
+            long plainBytes,
+            Supplier<Bytes> valid) {
+        if (!isPartial(request)) {
+            messages.requireAllValid();
+        }
+        PartitionRequest.Produce produce = null;
+        if (messages.recordCount() > 0) {
+            Bytes bytes = valid.get();
+            Payload batches = Payload.wrap(bytes.unsafeArray(), bytes.unsafeOffset(), bytes.size());
+            Payload hashes = Payload.EMPTY;
+            if (settings.deduplication().isPresent()) {
+                // A batch is re-encoded when duplicates are removed, and may then compress less well.
+                long size = Math.max(bytes.size(), plainBytes) + ContentHashes.sizeBytes(messages.recordCount());
+                if (size > requestBytesMax) { // it would exceed the replication message limit
+                    throw new ApiError.MessageTooLarge(
+                                    "the request (uncompressed, plus a 16-byte deduplication hash per record)",
+                                    size,
+                                    requestBytesMax)
+                            .asException();
+                }
+                // Hash here, so that partition leaders need not decode records. max-decompressed-size does not limit a
+                // batch that this broker has compressed itself.
+                hashes = ContentHashes.of(batches, Math.max(decompressedBytesMax, requestBytesMax));
+            }
+            produce = new PartitionRequest.Produce(batches, messages.recordCount(), hashes);
+        }
+        return new ValidatedProduce(settings, target, produce, messages, isPartial(request) || request.hasRecords());
+    }
+
+    // Plain records.
+
+    private ValidatedProduce validateRecords(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
+        List<Record> records = request.getRecords().getRecordsList();
+        if (records.isEmpty()) {
+            throw new ApiError.EmptyBatch().asException();
+        }
+        PartitionTarget target = topics.partition(
+                topic, request.hasPartition() ? request.getPartition() : choosePartition(topic, records.get(0)));
+        long now = wallClockMillis.getAsLong();
+        RecordBatchBuilder builder = new RecordBatchBuilder(requestBytesMax);
+        ValidationResults messages = new ValidationResults();
+        int largest = messageBytesMax(settings);
+        for (int i = 0; i < records.size(); i++) {
+            Optional<ApiError> timestampError = checkTimestamp(records.get(i).getTimestampMillis(), i, now, settings);
+            if (timestampError.isPresent()) {
+                messages.addInvalid(timestampError.get());
+            } else {
+                append(builder, records.get(i), i, now, largest, messages);
+            }
+        }
+        return buildResult(
+                settings,
+                target,
+                request,
+                messages,
+                builder.sizeInBytes(),
+                () -> builder.build(
+                        settings.compressionForPlainRecords(builder.sizeInBytes()), settings.compression()));
+    }
+
+    /** Returns the topic's record size limit, capped by the broker's. */
+    private int messageBytesMax(TopicSettings settings) {
+        int brokerLimit = messageBytesMax.getAsInt();
+        return Math.min(brokerLimit, settings.messageBytesMax().orElse(brokerLimit));
+    }
+
+    private static Optional<ApiError> checkTimestamp(
+            long timestampMillis, int index, long now, TopicSettings settings) {
+        return timestampMillis < 0
+                ? Optional.of(new ApiError.InvalidRequest(
+                        TIMESTAMP_FIELD, timestampMillis + " in record " + index + " is negative"))
+                : tooFarAhead(timestampMillis, now, settings);
+    }
+
+    /**
+     * Rejects timestamps too far in the future. Retention would keep such a record, and all later ones, until that
+     * timestamp expires (KIP-937).
+     */
+    private static Optional<ApiError> tooFarAhead(long timestampMillis, long now, TopicSettings settings) {
+        return timestampMillis - now > settings.timestampAheadMillisMax()
+                ? Optional.of(new ApiError.InvalidRequest(
+                        TIMESTAMP_FIELD,
+                        timestampMillis + " is more than " + settings.timestampAheadMillisMax()
+                                + " ms ahead of the cluster's time, " + now
+                                + "; check the producer's clock and that the unit is milliseconds, or raise the topic's "
+                                + TopicSettings.TIMESTAMP_AHEAD_MAX))
+                : Optional.empty();
+    }
+
+    private void append(
+            RecordBatchBuilder builder, Record record, int index, long now, int largest, ValidationResults messages) {
+        Bytes key = record.hasKey() ? ByteStrings.toBytes(record.getKey()) : null;
+        Bytes value = record.hasValue() ? ByteStrings.toBytes(record.getValue()) : null;
+        List<Header> headers = record.getHeadersList().stream()
+                .map(h -> new Header(h.getKey(), h.hasValue() ? ByteStrings.toBytes(h.getValue()) : null))
+                .toList();
+        Optional<ApiError> tooLarge = tooLarge(index, RecordBatchBuilder.sizeOfBatchOf(key, value, headers), largest);
+        if (tooLarge.isPresent()) {
+            messages.addInvalid(tooLarge.get());
+            return;
+        }
+        long timestamp = record.getTimestampMillis() == 0 ? now : record.getTimestampMillis();
+        if (!builder.tryAppend(timestamp, key, value, headers)) {
+            throw new ApiError.MessageTooLarge(
+                            "the request up to record " + index,
+                            builder.sizeWith(timestamp, key, value, headers),
+                            requestBytesMax)
+                    .asException();
+        }
+        messages.addValid(1, timestamp);
+    }
+
+    // Encoded batches.
+
+    private ValidatedProduce validateBatches(TopicMetadata topic, TopicSettings settings, ProduceRequest request) {
+        if (!request.hasPartition()) {
+            throw new ApiError.InvalidRequest("partition", "is required for encoded batches").asException();
+        }
+        PartitionTarget target = topics.partition(topic, request.getPartition());
+        ByteString bytes = request.getRecordBatches();
+        if (bytes.isEmpty()) {
+            throw new ApiError.EmptyBatch().asException();
+        }
+        if (bytes.size() > requestBytesMax) {
+            throw new ApiError.MessageTooLarge("the request", bytes.size(), requestBytesMax).asException();
+        }
+        Bytes batches = ByteStrings.takeOwnership(bytes);
+        ValidationResults messages = new ValidationResults();
+        ValidBatches valid = check(batches, settings, messages);
+        return buildResult(
+                settings, target, request, messages, valid.plainBytes(), () -> concatenated(batches, valid.batches()));
+    }
+
+    /**
+     * The valid batches of a request.
+     *
+     * @param plainBytes their uncompressed size
+     */
+    private record ValidBatches(List<RecordBatch> batches, long plainBytes) {}
+
+    /**
+     * Returns the valid batches. Checks everything that later code relies on: the checksum, the header and the lengths
+     * in each record. If a batch's length is invalid, the whole request is rejected, because the next batch cannot be
+     * located.
+     */
+    private ValidBatches check(Bytes batches, TopicSettings settings, ValidationResults messages) {
+        List<RecordBatch> valid = new ArrayList<>();
+        long plainBytes = 0;
+        long now = wallClockMillis.getAsLong();
+        int seen = 0;
+        int decompressedBytesLeft = decompressedBytesMax;
+        boolean idempotent = false;
+        try {
+            for (RecordBatch batch : RecordBatches.iterate(batches)) {
+                seen++;
+                idempotent |= batch.hasProducer();
+                if (idempotent && seen > 1) {
+                    // A request has a single outcome, so it must not be partly a duplicate.
+                    throw new ApiError.InvalidRequest(
+                                    "record_batches", "an idempotent batch must be the only batch in its request")
+                            .asException();
+                }
+                Optional<ApiError> problem;
+                try {
+                    RecordBatch.RecordSizes sizes = batch.validateRecords(decompressedBytesLeft);
+                    decompressedBytesLeft -= batch.isCompressed() ? sizes.total() : 0;
+                    problem = checkBatch(batch, sizes.largest(), settings)
+                            .or(() -> recordTooFarAhead(batch, now, settings));
+                    plainBytes += problem.isEmpty() ? RecordBatch.HEADER_SIZE + sizes.total() : 0;
+                } catch (CorruptRecordBatchException e) {
+                    problem = Optional.of(corrupt(e));
+                    if (batch.isCompressed() && e.reason() != CorruptRecordBatchException.Reason.BAD_CRC) {
+                        decompressedBytesLeft /= 2; // the amount decompressed before the failure is unknown
+                    }
+                }
+                if (problem.isPresent()) {
+                    messages.addInvalid(problem.get());
+                } else {
+                    if (batch.maxTimestampMillis() == RecordBatch.NO_TIMESTAMP) {
+                        batch.setLogAppendTime(now); // otherwise retention would treat its records as expired
+                    }
+                    messages.addValid(batch.recordCount(), batch.maxTimestampMillis());
+                    valid.add(batch);
+                }
+            }
+        } catch (CorruptRecordBatchException e) {
+            throw corrupt(e).asException();
+        }
+        return new ValidBatches(valid, plainBytes);
+    }
+
+    /**
+     * Checks a batch against the topic's settings.
+     *
+     * @param largest the size of its largest record
+     */
+    private Optional<ApiError> checkBatch(RecordBatch batch, int largest, TopicSettings settings) {
+        if (batch.isControl() || batch.isTransactional()) {
+            return Optional.of(new ApiError.InvalidRequest(
+                    "record_batches", "transactional and control batches are not accepted"));
+        }
+        if (!settings.compression().allows(batch.compression())) {
+            return Optional.of(new ApiError.CompressionNotAllowed(batch.compression(), settings.compression()));
+        }
+        int limit = messageBytesMax(settings);
+        return RecordBatch.HEADER_SIZE + largest > limit ? recordTooLarge(batch, limit) : Optional.empty();
+    }
+
+    private ApiError corrupt(CorruptRecordBatchException e) {
+        return e.reason() == CorruptRecordBatchException.Reason.TOO_LARGE
+                // Decompression stops at the limit, so the real size is unknown.
+                ? new ApiError.MessageTooLarge(
+                        "the decompressed request", decompressedBytesMax + 1L, decompressedBytesMax)
+                : new ApiError.CorruptBatch(String.valueOf(e.getMessage()), e.position());
+    }
+
+    private Optional<ApiError> recordTooLarge(RecordBatch batch, int limit) {
+        RecordCursor records = batch.cursor(decompressedBytesMax);
+        for (int i = 0; records.next(); i++) {
+            Optional<ApiError> found = tooLarge(i, (long) RecordBatch.HEADER_SIZE + records.sizeInBytes(), limit);
+            if (found.isPresent()) {
+                return Optional.of(new ApiError.InvalidRecord(i, found.get()));
+            }
+        }
+        return Optional.empty();
+    }
+
+    private Optional<ApiError> recordTooFarAhead(RecordBatch batch, long now, TopicSettings settings) {
+        Optional<ApiError> batchError = tooFarAhead(batch.maxTimestampMillis(), now, settings);
+        if (batchError.isPresent()) {
+            RecordCursor records = batch.cursor(decompressedBytesMax);
+            for (int i = 0; records.next(); i++) {
+                Optional<ApiError> found = tooFarAhead(records.timestampMillis(), now, settings);
+                if (found.isPresent()) {
+                    return Optional.of(new ApiError.InvalidRecord(i, found.get()));
+                }
+            }
+        }
+        return batchError;
+    }
+
+    private static Optional<ApiError> tooLarge(int index, long sizeBytes, int limit) {
+        return sizeBytes > limit
+                ? Optional.of(new ApiError.MessageTooLarge("record " + index, sizeBytes, limit))
+                : Optional.empty();
+    }
+
+    /** Compacts the valid batches in place, overwriting any invalid ones between them. */
+    private static Bytes concatenated(Bytes all, List<RecordBatch> valid) {
+        byte[] array = all.unsafeArray();
+        int end = all.unsafeOffset();
+        for (RecordBatch batch : valid) {
+            System.arraycopy(array, all.unsafeOffset() + batch.position(), array, end, batch.sizeInBytes());
+            end += batch.sizeInBytes();
+        }
+        return Bytes.wrap(array, all.unsafeOffset(), end - all.unsafeOffset());
+    }
+
+    private int choosePartition(TopicMetadata topic, Record first) {
+        if (first.hasKey()) {
+            return KeyPartitioner.forKey(ByteStrings.toBytes(first.getKey()), topic.partitionCount());
+        }
+        int counter = roundRobinCounters
+                .computeIfAbsent(topic.id(), id -> new AtomicInteger())
+                .getAndIncrement();
+        return Math.floorMod(counter, topic.partitionCount());
+    }
+}

@@ -1,0 +1,59 @@
+package io.millrace.broker.api.produce;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import akka.actor.testkit.typed.javadsl.TestInbox;
+import io.millrace.broker.api.memory.RequestMemoryPool;
+import io.millrace.broker.api.memory.ResponseMemoryPool;
+import io.millrace.broker.api.request.ConnectionId;
+import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
+import io.millrace.broker.routing.PartitionGateway;
+import io.millrace.broker.routing.PartitionRequest;
+import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.broker.routing.RequestListener;
+import io.millrace.broker.routing.RequestRouter;
+import io.millrace.partition.raft.model.Payload;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Tests writes to a partition that never responds. */
+class WriteContextTest {
+    private final TestInbox<RequestRouter.Command> router = TestInbox.create();
+    private final PartitionGateway gateway =
+            new PartitionGateway(List.of(router.getRef()), () -> 0, () -> 1_000, () -> 100, RequestListener.NONE);
+    private final RequestMemoryPool pending = new RequestMemoryPool(() -> 100, () -> Long.MAX_VALUE);
+    private final ResponseMemoryPool responseMemory = new ResponseMemoryPool(() -> 1_000);
+
+    private WriteContext callOf(String connection) {
+        return new WriteContext(
+                RequestContext.anonymous(ConnectionId.UNKNOWN), gateway, pending, responseMemory.open(connection));
+    }
+
+    private static void send(WriteContext writes, int bytes) {
+        var unused = writes.send(
+                new PartitionTarget("orders", 7, 0),
+                new PartitionRequest.Produce(Payload.wrap(new byte[bytes]), 1),
+                1_000);
+    }
+
+    @Test
+    void pendingWritesCountAgainstOwnConnectionEvenAfterCallEnds() {
+        WriteContext first = callOf("greedy");
+        WriteContext second = callOf("greedy");
+        send(first, 60);
+        send(second, 40);
+
+        assertThatThrownBy(() -> send(second, 1))
+                .isInstanceOfSatisfying(ApiException.class, thrown -> assertThat(thrown.error())
+                        .isInstanceOf(ApiError.Overloaded.class));
+        send(callOf("modest"), 100);
+        assertThat(gateway.pendingBytes()).isEqualTo(200);
+
+        first.close();
+        assertThatThrownBy(() -> send(second, 1)).isInstanceOf(ApiException.class);
+        assertThat(gateway.pendingBytes()).isEqualTo(200);
+    }
+}
