@@ -38,10 +38,10 @@ import picocli.CommandLine.Parameters;
         },
         footer = {
             "",
-            "Systems: millrace, millrace-unflushed (flush.policy=os), kafka (default flush), kafka-flushed"
-                    + " (flush.messages=1), nats (if nats-server is installed), nats-flushed (sync_interval: always;"
-                    + " requires nats-server 2.10 or later).",
-            "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 100B-1p, 100B-12p (throughput), latency"
+            "Systems: millrace (native protocol), millrace-unflushed (flush.policy=os), millrace-grpc,"
+                    + " kafka (default flush), kafka-flushed (flush.messages=1), nats (if nats-server is installed),"
+                    + " nats-flushed (sync_interval: always; requires nats-server 2.10 or later).",
+            "Scenarios of 'writes': 1KiB-1p, 1KiB-12p, 1KiB-300p, 100B-1p, 100B-12p (throughput), latency"
                     + " (1,000 records/s), batch (single records compared with one batch).",
             "Scenarios of 'reads': read-1p, read-12p (a whole topic, warm and cold), fan-out (20 consumers),"
                     + " delivery (end-to-end latency at 1,000 records/s), rebalance (members join and leave;"

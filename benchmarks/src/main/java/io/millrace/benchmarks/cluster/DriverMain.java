@@ -1,6 +1,7 @@
 package io.millrace.benchmarks.cluster;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.millrace.client.common.Transport;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
@@ -44,8 +45,9 @@ final class DriverMain {
 
     private static LoadClient client(SystemUnderTest system, String bootstrap) throws Exception {
         return switch (system) {
-            case MILLRACE -> new MillraceLoadClient(bootstrap, true);
-            case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, false);
+            case MILLRACE -> new MillraceLoadClient(bootstrap, Transport.NATIVE, true);
+            case MILLRACE_UNFLUSHED -> new MillraceLoadClient(bootstrap, Transport.NATIVE, false);
+            case MILLRACE_GRPC -> new MillraceLoadClient(bootstrap, Transport.GRPC, true);
             case KAFKA -> new KafkaLoadClient(bootstrap, false);
             case KAFKA_FLUSHED -> new KafkaLoadClient(bootstrap, true);
             case NATS, NATS_FLUSHED -> new NatsLoadClient(bootstrap);

@@ -2,6 +2,7 @@ package io.millrace.benchmarks.cluster;
 
 import io.millrace.cli.load.LoadGenerator;
 import io.millrace.client.MillraceClient;
+import io.millrace.client.common.Transport;
 import io.millrace.client.consumer.Consumer;
 import io.millrace.client.consumer.ConsumerSettings;
 import io.millrace.client.producer.Producer;
@@ -26,12 +27,14 @@ final class MillraceLoadClient implements LoadClient {
     /**
      * Creates a client.
      *
+     * @param transport not {@code AUTO}, whose fallback would change what is measured
      * @param flushed whether records are flushed to disk before they are acknowledged
      */
-    MillraceLoadClient(String bootstrap, boolean flushed) {
+    MillraceLoadClient(String bootstrap, Transport transport, boolean flushed) {
         topicSettings = flushed ? Map.of() : Map.of("flush.policy", "os");
         client = MillraceClient.builder()
                 .bootstrap(bootstrap)
+                .transport(transport)
                 .timeout(Duration.ofSeconds(60))
                 .build();
     }

@@ -12,6 +12,7 @@ enum Scenario {
     BATCH("batch", Kind.BATCH, 1_024, 1),
     KIB_1P("1KiB-1p", Kind.THROUGHPUT, 1_024, 1),
     KIB_12P("1KiB-12p", Kind.THROUGHPUT, 1_024, 12),
+    KIB_300P("1KiB-300p", Kind.THROUGHPUT, 1_024, 300),
     SMALL_1P("100B-1p", Kind.THROUGHPUT, 100, 1),
     SMALL_12P("100B-12p", Kind.THROUGHPUT, 100, 12),
     READ_1P("read-1p", Kind.READ, 1_024, 1),
@@ -31,7 +32,7 @@ enum Scenario {
                     .toList();
         }
 
-        /** Returns the default systems. Reads do not depend on flushing, so they use only one variant of each. */
+        /** Returns the default systems. Reads do not depend on flushing, so they omit the flush variants. */
         List<SystemUnderTest> systems() {
             return Stream.of(SystemUnderTest.values())
                     .filter(system -> this == WRITES || system.isDefault())

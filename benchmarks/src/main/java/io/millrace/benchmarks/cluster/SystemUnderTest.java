@@ -5,11 +5,12 @@ enum SystemUnderTest {
     MILLRACE(
             "millrace",
             ClusterKind.MILLRACE,
-            "as its quickstart sets it up; fsync on a majority before it acknowledges"),
+            "native protocol, quickstart settings; fsync on a majority before it acknowledges"),
     MILLRACE_UNFLUSHED(
             "millrace-unflushed",
             ClusterKind.MILLRACE,
             "the same with flush.policy=os: flushing is left to the operating system"),
+    MILLRACE_GRPC("millrace-grpc", ClusterKind.MILLRACE, "the same brokers and fsync as millrace, over gRPC"),
     KAFKA("kafka", ClusterKind.KAFKA, "acks=all, idempotent; flushing is left to the operating system"),
     KAFKA_FLUSHED("kafka-flushed", ClusterKind.KAFKA, "the same with flush.messages=1: fsync after each append"),
     NATS("nats", ClusterKind.NATS, "JetStream, file storage, 3 replicas; fsync every two minutes"),
