@@ -8,6 +8,40 @@ is_stale() {
   [ ! -e "$output" ] || [ -n "$(find "$@" -type f -newer "$output" -print 2>/dev/null | head -n 1)" ]
 }
 
+BUILD_LOCK="$MILLRACE_HOME/target/build.lock"
+
+# build_unless CHECK BUILD [ARGUMENT...] runs the function BUILD unless the function CHECK succeeds. Only one process
+# builds at a time. The others wait, because the files of an unfinished build can look up to date, and then check again.
+build_unless() {
+  local check="$1" build="$2"
+  shift 2
+  if [ ! -L "$BUILD_LOCK" ] && "$check" "$@"; then return 0; fi
+  (
+    acquire_build_lock
+    trap 'rm -f "$BUILD_LOCK"' EXIT
+    if ! "$check" "$@"; then "$build" "$@"; fi
+  )
+}
+
+# The lock is a symbolic link whose target is the owner's pid. Creating it is atomic, and macOS has no 'flock'.
+acquire_build_lock() {
+  local owner announced=""
+  if ! mkdir -p "${BUILD_LOCK%/*}" || [ ! -w "${BUILD_LOCK%/*}" ]; then
+    echo "millrace: the sources must be built, but ${BUILD_LOCK%/*} is not writable" >&2
+    exit 1
+  fi
+  until ln -s "$$" "$BUILD_LOCK" 2>/dev/null; do
+    owner="$(readlink "$BUILD_LOCK" || true)"
+    if [ -n "$owner" ] && [ ! -d "/proc/$owner" ] && ! kill -0 "$owner" 2>/dev/null; then
+      [ "$(readlink "$BUILD_LOCK")" != "$owner" ] || rm -f "$BUILD_LOCK" # the owner was killed
+    else
+      [ -n "$announced" ] || echo "millrace: waiting for the build in process $owner, which holds $BUILD_LOCK" >&2
+      announced=yes
+      sleep 0.5
+    fi
+  done
+}
+
 # maven_package STAMP MODULES [OPTION...] packages the modules and their dependencies, and prints progress to stderr.
 maven_package() {
   local stamp="$1" modules="$2" log="$MILLRACE_HOME/target/build.log" jar
@@ -46,25 +80,37 @@ print_build_progress() {
 
 # Builds the broker and the CLI, unless they were built after the last change, by this script or by 'mvn package'.
 build_broker_and_cli() {
+  build_unless broker_and_cli_are_current package_broker_and_cli
+}
+
+broker_and_cli_are_current() {
   local module stamp="$MILLRACE_HOME/target/millrace-built" sources=("$MILLRACE_HOME/pom.xml")
   local broker="$MILLRACE_HOME/broker/target/millrace-broker.jar" cli="$MILLRACE_HOME/cli/target/millrace-cli.jar"
   for module in protocol partition controller broker client cli; do
     sources+=("$MILLRACE_HOME/$module/pom.xml" "$MILLRACE_HOME/$module/src/main")
   done
-  if [ -f "$broker" ] && [ -d "${broker%/*}/lib" ] && [ -f "$cli" ] && [ -d "${cli%/*}/lib" ]; then
-    is_stale "$stamp" "${sources[@]}" || return 0
-    is_stale "$broker" "${sources[@]}" || is_stale "$cli" "${sources[@]}" || return 0
-  fi
+  [ -f "$broker" ] && [ -d "${broker%/*}/lib" ] && [ -f "$cli" ] && [ -d "${cli%/*}/lib" ] || return 1
+  is_stale "$stamp" "${sources[@]}" || return 0
+  ! is_stale "$broker" "${sources[@]}" && ! is_stale "$cli" "${sources[@]}"
+}
+
+package_broker_and_cli() {
   # Maven only adds to these directories, so an upgraded dependency would be there twice.
-  rm -rf "${broker%/*}/lib" "${cli%/*}/lib"
-  maven_package "$stamp" broker,cli -Dmaven.test.skip
+  rm -rf "$MILLRACE_HOME/broker/target/lib" "$MILLRACE_HOME/cli/target/lib"
+  maven_package "$MILLRACE_HOME/target/millrace-built" broker,cli -Dmaven.test.skip
 }
 
 # Compiles the test classes of a module if they are missing or out of date.
 build_test_classes() {
-  local classes="$MILLRACE_HOME/$1/target/test-classes" stamp="$MILLRACE_HOME/target/millrace-built-$1"
+  build_unless test_classes_are_current package_test_classes "$1"
+}
+
+test_classes_are_current() {
+  local classes="$MILLRACE_HOME/$1/target/test-classes/io" stamp="$MILLRACE_HOME/target/millrace-built-$1"
   local sources=("$MILLRACE_HOME"/*/src/main "$MILLRACE_HOME/$1/src/test")
-  if [ ! -d "$classes/io" ] || { is_stale "$stamp" "${sources[@]}" && is_stale "$classes/io" "${sources[@]}"; }; then
-    maven_package "$stamp" "$1" -DskipTests
-  fi
+  [ -d "$classes" ] && { ! is_stale "$stamp" "${sources[@]}" || ! is_stale "$classes" "${sources[@]}"; }
+}
+
+package_test_classes() {
+  maven_package "$MILLRACE_HOME/target/millrace-built-$1" "$1" -DskipTests
 }

@@ -26,7 +26,16 @@
         <include>CHANGELOG.md</include>
         <include>docs/**</include>
         <include>deploy/**</include>
+        <!-- The files that the documentation links to. .ci/run checks the links. -->
+        <include>CONTRIBUTING.md</include>
+        <include>protocol/src/main/proto/**</include>
+        <include>samples/**</include>
+        <include>testkit/README.md</include>
       </includes>
+      <excludes>
+        <exclude>samples/**/target/**</exclude>
+        <exclude>samples/**/node_modules/**</exclude>
+      </excludes>
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>
     </fileSet>

@@ -14,9 +14,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests of the bootstrap addresses that {@code bin/millrace} passes to the CLI after a quickstart. The launcher is
- * real, but a shell script replaces {@code java}, so no port is opened. {@code .ci/run} runs the failover command
- * against real brokers.
+ * Tests of {@code bin/millrace}: the ports of a quickstart, the bootstrap addresses that the CLI then gets, and the
+ * build lock. The launcher is real, but shell scripts replace {@code java} and {@code mvn}, so no port is opened.
+ * {@code .ci/run} runs the failover command against real brokers.
  */
 class QuickstartBootstrapTest {
     private static final String JAVA =
@@ -34,6 +34,16 @@ class QuickstartBootstrapTest {
               *'describe quickstart') echo "${MILLRACE_BOOTSTRAP:-${MILLRACE_QUICKSTART_BOOTSTRAP:-none}}" ;;
             esac
             """;
+    /** A build that does not finish before the second command has reported what it does. */
+    private static final String MAVEN =
+            """
+            #!/usr/bin/env bash
+            echo built >>builds
+            until [ -s second.err ]; do sleep 0.05; done
+            mkdir -p broker/target/lib cli/target/lib
+            touch broker/target/millrace-broker.jar cli/target/millrace-cli.jar
+            """;
+
     private static final String DESCRIBE = "bin/millrace topic describe quickstart";
     private static final String FIRST = "127.0.0.1:701,127.0.0.1:702,127.0.0.1:703";
     private static final String SECOND = "127.0.0.1:801,127.0.0.1:802,127.0.0.1:803";
@@ -48,7 +58,7 @@ class QuickstartBootstrapTest {
         for (String directory : List.of("bin/lib", "jdk/bin", "target")) {
             Files.createDirectories(home.resolve(directory));
         }
-        for (String script : List.of("bin/millrace", "bin/lib/quickstart.sh")) {
+        for (String script : List.of("bin/millrace", "bin/lib/build.sh", "bin/lib/quickstart.sh")) {
             Files.copy(checkout.resolve(script), home.resolve(script), StandardCopyOption.COPY_ATTRIBUTES);
         }
         for (String empty : List.of("README.md", "target/broker.jsa", "target/cli.jsa")) {
@@ -130,6 +140,28 @@ class QuickstartBootstrapTest {
                 .singleElement()
                 .asString()
                 .contains("port 726 would be used twice");
+    }
+
+    @Test
+    void concurrentCommandsBuildOnceEvenAfterAKilledBuild() throws Exception {
+        Path maven = Files.writeString(home.resolve("jdk/bin/mvn"), MAVEN);
+        assertThat(maven.toFile().setExecutable(true)).isTrue();
+
+        List<String> printed = shell(
+                """
+                unset MILLRACE_SKIP_BUILD
+                PATH="$JAVA_HOME/bin:$PATH"
+                bash -c 'ln -s $$ target/build.lock'
+                bin/millrace context list 2>first.err &
+                until [ -f builds ]; do sleep 0.05; done
+                bin/millrace context list 2>second.err
+                wait $!
+                """);
+
+        assertThat(printed).containsExactly("none", "none");
+        assertThat(home.resolve("second.err")).content().contains("waiting for the build");
+        assertThat(home.resolve("builds")).hasContent("built");
+        assertThat(Files.isSymbolicLink(home.resolve("target/build.lock"))).isFalse();
     }
 
     private List<String> quickstart(String dataDir, int basePort) throws Exception {
