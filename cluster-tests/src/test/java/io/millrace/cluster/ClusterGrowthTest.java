@@ -7,12 +7,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A single broker with the default membership settings grows into a cluster that outlives it. */
 @Tag("slow")
+@Order(2) // long tests start early; see junit-platform.properties
 class ClusterGrowthTest {
     @SuppressWarnings("NullAway.Init") // Set by the test.
     private ProcessCluster cluster;

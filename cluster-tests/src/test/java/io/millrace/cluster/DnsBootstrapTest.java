@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.nio.file.Path;
 import java.util.Set;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
@@ -14,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests of cluster bootstrap through DNS discovery, with real processes and a real DNS server. */
 @Tag("slow")
+@Order(3) // long tests start early; see junit-platform.properties
 class DnsBootstrapTest {
     private static final int BROKERS = 3;
 

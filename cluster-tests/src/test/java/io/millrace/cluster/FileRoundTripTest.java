@@ -16,10 +16,12 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Produces a file and consumes the same bytes while brokers are killed, with no losses or duplicates. */
+@Order(4) // long tests start early; see junit-platform.properties
 class FileRoundTripTest {
     private static final int LINES = 100_000;
     private static final Path LICENSE = Path.of("..", "LICENSE");

@@ -22,12 +22,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that a consumer group survives the loss of its coordinator. */
 @Tag("slow")
+@Order(Integer.MAX_VALUE - 3) // long tests start early; see junit-platform.properties
 class GroupFailoverTest {
     private static final String GROUP = "orders-readers";
     private static final String TOPIC = "orders";

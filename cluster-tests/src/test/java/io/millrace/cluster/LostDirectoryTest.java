@@ -8,12 +8,14 @@ import java.nio.file.Path;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests of a broker that loses its whole data directory. */
 @Tag("slow")
+@Order(Integer.MAX_VALUE - 2) // long tests start early; see junit-platform.properties
 class LostDirectoryTest {
     private static final int RECORDS = 300;
 

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * metadata quorum, and finally all brokers but one. Records are produced throughout, except in the last phase.
  */
 @Tag("slow")
+@Order(Integer.MAX_VALUE) // long tests start early; see junit-platform.properties
 class LostBrokersTest {
     private static final int PARTITIONS = 6;
     private static final int RECORDS_PER_SECOND = 200;

@@ -20,6 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * or a configuration change.
  */
 @Tag("slow")
+@Order(Integer.MAX_VALUE - 1) // long tests start early; see junit-platform.properties
 class RollingRestartTest {
     private static final int PARTITIONS = 12;
     private static final int RECORDS_PER_SECOND = 600;
