@@ -1,5 +1,6 @@
 package io.millrace.broker.error;
 
+import io.millrace.partition.net.ClientText;
 import java.util.concurrent.CompletionException;
 
 /**
@@ -7,11 +8,19 @@ import java.util.concurrent.CompletionException;
  * are expected.
  */
 public final class ApiException extends RuntimeException {
+    private static final int MESSAGE_LENGTH_MAX = 1_000;
+
     private final transient ApiError error;
 
     ApiException(ApiError error) {
-        super(error.toString(), null, false, false);
+        super(null, null, false, false);
         this.error = error;
+    }
+
+    /** Built on demand, because an error can list thousands of invalid records. */
+    @Override
+    public String getMessage() {
+        return ClientText.escape(String.valueOf(error), MESSAGE_LENGTH_MAX);
     }
 
     public ApiError error() {

@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.routing.PartitionTarget;
+import io.millrace.partition.net.ClientText;
 import io.millrace.partition.replica.api.LogSlice;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.Bytes;
@@ -89,6 +90,7 @@ final class FetchResult {
                 .setRecordBatches(batches)
                 .setLogStartOffset(fetched.logStartOffset())
                 .setHighWatermark(fetched.highWatermark())
+                .setNextOffset(nextOffset)
                 .build();
     }
 
@@ -107,7 +109,7 @@ final class FetchResult {
 
     static FetchedPartition failed(String topic, int partition, long offset, ApiError error) {
         return FetchedPartition.newBuilder()
-                .setTopic(topic)
+                .setTopic(ClientText.escape(topic))
                 .setPartition(partition)
                 .setNextOffset(offset)
                 .setError(ErrorDescriptions.toErrorMessage(error))

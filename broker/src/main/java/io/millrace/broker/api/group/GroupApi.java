@@ -16,6 +16,7 @@ import io.millrace.broker.routing.PartitionKey;
 import io.millrace.broker.routing.PartitionTarget;
 import io.millrace.controller.metadata.ClusterMetadata;
 import io.millrace.controller.metadata.TopicMetadata;
+import io.millrace.partition.net.ClientText;
 import io.millrace.partition.replica.api.PartitionReply;
 import io.millrace.protocol.TopicName;
 import io.millrace.protocol.v1.CommitOffsetsRequest;
@@ -135,6 +136,7 @@ public final class GroupApi {
                 "must have at most " + PATTERN_LENGTH_MAX + " characters");
         checkOptional("instance_id", requested.getInstanceId());
         checkOptional("rack", requested.getRack());
+        checkOptional("assignor", requested.getAssignor());
         return new MemberSettings(
                 new TreeSet<>(requested.getTopicsList()),
                 requested.getPattern(),
@@ -253,8 +255,9 @@ public final class GroupApi {
     }
 
     private static CommitResult result(PartitionCommit commit, GroupReply.CommitOutcome outcome) {
-        CommitResult.Builder result =
-                CommitResult.newBuilder().setTopic(commit.getTopic()).setPartition(commit.getPartition());
+        CommitResult.Builder result = CommitResult.newBuilder()
+                .setTopic(ClientText.escape(commit.getTopic()))
+                .setPartition(commit.getPartition());
         outcome.offset().ifPresent(result::setCommittedOffset);
         outcome.error().ifPresent(failure -> result.setError(ErrorDescriptions.toErrorMessage(failure)));
         return result.build();

@@ -1,5 +1,7 @@
 package io.millrace.broker.api.request;
 
+import static io.millrace.partition.net.ClientText.escape;
+
 import com.google.rpc.Code;
 import io.millrace.broker.error.ApiError;
 import io.millrace.protocol.ClusterIdHeader;
@@ -14,11 +16,14 @@ import java.util.Map;
 
 /**
  * The single mapping from each {@link ApiError} to its status code, reason, data and retry delay. It implements the
- * contract in {@code errors.proto}.
+ * contract in {@code errors.proto}. All text in a description is truncated and escaped.
  */
 public final class ErrorDescriptions {
     /** The limit on listed rejections. Most clients limit trailers to 8 KiB, and base64 adds a third. */
     private static final int REJECTIONS_MAX = 10;
+
+    /** The limit on a message or a data value, which may quote any text of the request. */
+    private static final int TEXT_LENGTH_MAX = 1_000;
 
     private static final Duration NO_RETRY = Duration.ZERO;
     /** The approximate duration of an election. */
@@ -41,7 +46,7 @@ public final class ErrorDescriptions {
             Code code, ErrorReason reason, String message, Map<String, String> data, Duration retryDelay) {
         ErrorDescription with(String key, Object value) {
             Map<String, String> more = new LinkedHashMap<>(data);
-            more.put(key, value.toString());
+            more.put(key, escape(value.toString(), TEXT_LENGTH_MAX));
             return new ErrorDescription(code, reason, message, more, retryDelay);
         }
 
@@ -56,15 +61,16 @@ public final class ErrorDescriptions {
         } else if (apiError instanceof ApiError.InvalidRecord f) {
             return describe(f.cause()).with("record_index", f.index());
         } else if (apiError instanceof ApiError.UnknownTopic f) {
-            return description(Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, "there is no topic '" + f.topic() + "'")
-                    .with("topic", f.topic());
+            return description(
+                            Code.NOT_FOUND, ErrorReason.UNKNOWN_TOPIC, "there is no topic '" + escape(f.topic()) + "'")
+                    .with("topic", escape(f.topic()));
         } else if (apiError instanceof ApiError.UnknownPartition f) {
             return description(
                             Code.NOT_FOUND,
                             ErrorReason.UNKNOWN_PARTITION,
-                            "topic '" + f.topic() + "' has partitions 0 to " + (f.partitions() - 1) + ", not "
+                            "topic '" + escape(f.topic()) + "' has partitions 0 to " + (f.partitions() - 1) + ", not "
                                     + f.partition())
-                    .with("topic", f.topic())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("partitions", f.partitions());
         } else if (apiError instanceof ApiError.UnknownBroker f) {
@@ -74,9 +80,10 @@ public final class ErrorDescriptions {
             return description(
                             Code.FAILED_PRECONDITION,
                             ErrorReason.LEADER_NOT_TRANSFERRED,
-                            "leadership of " + f.topic() + "-" + f.partition() + " was not transferred to broker "
-                                    + f.broker() + ": " + f.cause().text())
-                    .with("topic", f.topic())
+                            "leadership of " + escape(f.topic()) + "-" + f.partition()
+                                    + " was not transferred to broker " + f.broker() + ": "
+                                    + f.cause().text())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("broker", f.broker())
                     .with("problem", f.cause().name());
@@ -84,7 +91,7 @@ public final class ErrorDescriptions {
             return description(
                             Code.OUT_OF_RANGE,
                             ErrorReason.OFFSET_OUT_OF_RANGE,
-                            "offset " + f.offset() + " is out of range for " + f.topic() + "-" + f.partition()
+                            "offset " + f.offset() + " is out of range for " + escape(f.topic()) + "-" + f.partition()
                                     + "; the valid range is " + f.earliest() + " to " + f.latest())
                     .with("offset", f.offset())
                     .with("earliest_offset", f.earliest())
@@ -121,7 +128,7 @@ public final class ErrorDescriptions {
     private static ErrorDescription describeTopicError(ApiError apiError) {
         if (apiError instanceof ApiError.InvalidTopicName f) {
             return description(Code.INVALID_ARGUMENT, ErrorReason.INVALID_TOPIC_NAME, f.problem())
-                    .with("topic", f.topic());
+                    .with("topic", escape(f.topic()));
         } else if (apiError instanceof ApiError.InvalidPartitions f) {
             return description(
                             Code.INVALID_ARGUMENT,
@@ -148,8 +155,8 @@ public final class ErrorDescriptions {
             return description(
                             Code.ALREADY_EXISTS,
                             ErrorReason.TOPIC_ALREADY_EXISTS,
-                            "topic '" + f.topic() + "' already exists")
-                    .with("topic", f.topic());
+                            "topic '" + escape(f.topic()) + "' already exists")
+                    .with("topic", escape(f.topic()));
         }
         return describeProducerError(apiError);
     }
@@ -159,19 +166,19 @@ public final class ErrorDescriptions {
             return description(
                             Code.FAILED_PRECONDITION,
                             ErrorReason.UNKNOWN_PRODUCER,
-                            "producer " + f.producerId() + " is unknown to " + f.topic() + "-" + f.partition()
+                            "producer " + f.producerId() + " is unknown to " + escape(f.topic()) + "-" + f.partition()
                                     + "; its first batch must have sequence 0")
-                    .with("topic", f.topic())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId());
         } else if (apiError instanceof ApiError.ProducerFenced f) {
             return description(
                             Code.FAILED_PRECONDITION,
                             ErrorReason.PRODUCER_FENCED,
-                            "producer " + f.producerId() + " is fenced in " + f.topic() + "-" + f.partition()
+                            "producer " + f.producerId() + " is fenced in " + escape(f.topic()) + "-" + f.partition()
                                     + ": the batch has epoch " + f.epoch() + ", but the current epoch is "
                                     + f.currentEpoch())
-                    .with("topic", f.topic())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId())
                     .with("epoch", f.epoch())
@@ -180,9 +187,10 @@ public final class ErrorDescriptions {
             return description(
                             Code.FAILED_PRECONDITION,
                             ErrorReason.OUT_OF_ORDER_SEQUENCE,
-                            "the next batch of producer " + f.producerId() + " in " + f.topic() + "-" + f.partition()
-                                    + " must have sequence " + f.expectedSequence() + ", not " + f.sequence())
-                    .with("topic", f.topic())
+                            "the next batch of producer " + f.producerId() + " in " + escape(f.topic()) + "-"
+                                    + f.partition() + " must have sequence " + f.expectedSequence() + ", not "
+                                    + f.sequence())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId())
                     .with("sequence", f.sequence())
@@ -205,8 +213,8 @@ public final class ErrorDescriptions {
                             Code.ALREADY_EXISTS,
                             ErrorReason.DUPLICATE_TOO_OLD,
                             "producer " + f.producerId() + " has already written sequence " + f.sequence() + " to "
-                                    + f.topic() + "-" + f.partition() + ", and its offset is no longer known")
-                    .with("topic", f.topic())
+                                    + escape(f.topic()) + "-" + f.partition() + ", and its offset is no longer known")
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("producer_id", f.producerId())
                     .with("sequence", f.sequence());
@@ -216,60 +224,62 @@ public final class ErrorDescriptions {
 
     private static ErrorDescription describeGroupError(ApiError apiError) {
         if (apiError instanceof ApiError.UnknownGroup f) {
-            return description(Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, "there is no group '" + f.group() + "'")
-                    .with("group", f.group());
+            return description(
+                            Code.NOT_FOUND, ErrorReason.UNKNOWN_GROUP, "there is no group '" + escape(f.group()) + "'")
+                    .with("group", escape(f.group()));
         } else if (apiError instanceof ApiError.UnknownMember f) {
             return description(
                             Code.NOT_FOUND,
                             ErrorReason.UNKNOWN_MEMBER,
-                            "group '" + f.group() + "' has no member '" + f.memberId()
+                            "group '" + escape(f.group()) + "' has no member '" + escape(f.memberId())
                                     + "'; its session may have expired")
-                    .with("group", f.group())
-                    .with("member_id", f.memberId());
+                    .with("group", escape(f.group()))
+                    .with("member_id", escape(f.memberId()));
         } else if (apiError instanceof ApiError.FencedMemberEpoch f) {
             return description(
                             Code.FAILED_PRECONDITION,
                             ErrorReason.FENCED_MEMBER_EPOCH,
-                            "member '" + f.memberId() + "' of group '" + f.group() + "' is in epoch " + f.currentEpoch()
-                                    + ", not " + f.memberEpoch())
-                    .with("group", f.group())
-                    .with("member_id", f.memberId())
+                            "member '" + escape(f.memberId()) + "' of group '" + escape(f.group()) + "' is in epoch "
+                                    + f.currentEpoch() + ", not " + f.memberEpoch())
+                    .with("group", escape(f.group()))
+                    .with("member_id", escape(f.memberId()))
                     .with("member_epoch", f.memberEpoch())
                     .with("current_epoch", f.currentEpoch());
         } else if (apiError instanceof ApiError.InstanceIdInUse f) {
             return description(
                             Code.ALREADY_EXISTS,
                             ErrorReason.INSTANCE_ID_IN_USE,
-                            "instance id '" + f.instanceId() + "' of group '" + f.group() + "' is in use by member '"
-                                    + f.memberId() + "'; wait until that member leaves or its session expires")
-                    .with("group", f.group())
-                    .with("instance_id", f.instanceId())
-                    .with("member_id", f.memberId());
+                            "instance id '" + escape(f.instanceId()) + "' of group '" + escape(f.group())
+                                    + "' is in use by member '" + escape(f.memberId())
+                                    + "'; wait until that member leaves or its session expires")
+                    .with("group", escape(f.group()))
+                    .with("instance_id", escape(f.instanceId()))
+                    .with("member_id", escape(f.memberId()));
         } else if (apiError instanceof ApiError.GroupNotEmpty f) {
             return description(
                             Code.FAILED_PRECONDITION,
                             ErrorReason.GROUP_NOT_EMPTY,
-                            "group '" + f.group() + "' has members (" + f.members()
+                            "group '" + escape(f.group()) + "' has members (" + f.members()
                                     + "); this operation requires an empty group")
-                    .with("group", f.group())
+                    .with("group", escape(f.group()))
                     .with("members", f.members());
         } else if (apiError instanceof ApiError.PartitionNotOwned f) {
             return description(
                             Code.FAILED_PRECONDITION,
                             ErrorReason.PARTITION_NOT_OWNED,
-                            "member '" + f.memberId() + "' of group '" + f.group() + "' does not own " + f.topic() + "-"
-                                    + f.partition() + " in the given epoch")
-                    .with("group", f.group())
-                    .with("member_id", f.memberId())
-                    .with("topic", f.topic())
+                            "member '" + escape(f.memberId()) + "' of group '" + escape(f.group()) + "' does not own "
+                                    + escape(f.topic()) + "-" + f.partition() + " in the given epoch")
+                    .with("group", escape(f.group()))
+                    .with("member_id", escape(f.memberId()))
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition());
         } else if (apiError instanceof ApiError.OffsetBeyondLogEnd f) {
             return description(
                             Code.OUT_OF_RANGE,
                             ErrorReason.OFFSET_BEYOND_LOG_END,
-                            "cannot commit offset " + f.offset() + " for " + f.topic() + "-" + f.partition()
+                            "cannot commit offset " + f.offset() + " for " + escape(f.topic()) + "-" + f.partition()
                                     + ": the log ends at offset " + f.latest())
-                    .with("topic", f.topic())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("offset", f.offset())
                     .with("latest_offset", f.latest());
@@ -281,16 +291,16 @@ public final class ErrorDescriptions {
             return description(
                             Code.RESOURCE_EXHAUSTED,
                             ErrorReason.GROUP_FULL,
-                            "group '" + f.group() + "' has reached the limit of " + f.limit() + " members")
-                    .with("group", f.group())
+                            "group '" + escape(f.group()) + "' has reached the limit of " + f.limit() + " members")
+                    .with("group", escape(f.group()))
                     .with("limit", f.limit());
         } else if (apiError instanceof ApiError.TooManyGroups f) {
             return description(
                             Code.RESOURCE_EXHAUSTED,
                             ErrorReason.TOO_MANY_GROUPS,
-                            "cannot create group '" + f.group() + "': its coordinator has reached the limit of "
+                            "cannot create group '" + escape(f.group()) + "': its coordinator has reached the limit of "
                                     + f.limit() + " groups")
-                    .with("group", f.group())
+                    .with("group", escape(f.group()))
                     .with("limit", f.limit());
         }
         return describeAvailabilityError(apiError);
@@ -301,8 +311,8 @@ public final class ErrorDescriptions {
             ErrorDescription description = description(
                             Code.UNAVAILABLE,
                             ErrorReason.NO_LEADER,
-                            f.topic() + "-" + f.partition() + " has no reachable leader")
-                    .with("topic", f.topic())
+                            escape(f.topic()) + "-" + f.partition() + " has no reachable leader")
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition());
             if (f.leader().isPresent()) {
                 description = description.with("leader", f.leader().getAsInt());
@@ -315,7 +325,7 @@ public final class ErrorDescriptions {
         } else if (apiError instanceof ApiError.OutcomeUnknown f) {
             ErrorDescription description = description(
                             Code.UNAVAILABLE, ErrorReason.OUTCOME_UNKNOWN, "the outcome is unknown: " + f.problem())
-                    .with("topic", f.topic());
+                    .with("topic", escape(f.topic()));
             return f.partition().isPresent()
                     ? description.with("partition", f.partition().getAsInt())
                     : description;
@@ -336,18 +346,18 @@ public final class ErrorDescriptions {
             return description(
                             Code.RESOURCE_EXHAUSTED,
                             ErrorReason.DISK_FULL,
-                            "the disk of the leader of " + f.topic() + "-" + f.partition()
+                            "the disk of the leader of " + escape(f.topic()) + "-" + f.partition()
                                     + " is full; writes are rejected until space is freed")
-                    .with("topic", f.topic())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .retryAfter(DISK_FULL_RETRY_DELAY);
         } else if (apiError instanceof ApiError.NotEnoughReplicas f) {
             return description(
                             Code.UNAVAILABLE,
                             ErrorReason.NOT_ENOUGH_REPLICAS,
-                            f.topic() + "-" + f.partition() + " has " + f.inSync()
+                            escape(f.topic()) + "-" + f.partition() + " has " + f.inSync()
                                     + " in-sync replicas, but writes require " + f.required())
-                    .with("topic", f.topic())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("in_sync", f.inSync())
                     .with("required", f.required())
@@ -356,8 +366,9 @@ public final class ErrorDescriptions {
             return description(
                             Code.UNAVAILABLE,
                             ErrorReason.REPLICA_FAILED,
-                            "the leader replica of " + f.topic() + "-" + f.partition() + " has failed: " + f.problem())
-                    .with("topic", f.topic())
+                            "the leader replica of " + escape(f.topic()) + "-" + f.partition() + " has failed: "
+                                    + f.problem())
+                    .with("topic", escape(f.topic()))
                     .with("partition", f.partition())
                     .with("problem", f.problem());
         } else if (apiError instanceof ApiError.RequestTimedOut) {
@@ -410,6 +421,6 @@ public final class ErrorDescriptions {
     }
 
     private static ErrorDescription description(Code code, ErrorReason reason, String message) {
-        return new ErrorDescription(code, reason, message, Map.of(), NO_RETRY);
+        return new ErrorDescription(code, reason, escape(message, TEXT_LENGTH_MAX), Map.of(), NO_RETRY);
     }
 }

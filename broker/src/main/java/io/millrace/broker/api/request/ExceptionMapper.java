@@ -3,6 +3,10 @@ package io.millrace.broker.api.request;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
@@ -16,7 +20,14 @@ import org.slf4j.LoggerFactory;
 public final class ExceptionMapper {
     private static final Logger LOG = LoggerFactory.getLogger(ExceptionMapper.class);
 
+    private static final Duration REPEAT_INTERVAL = Duration.ofMinutes(1);
+
+    private record Incident(String id, long loggedNanos) {}
+
     private final Consumer<String> errorListener;
+
+    /** The incidents by exception class and code location, so their number does not depend on clients. */
+    private final Map<String, Incident> recentIncidents = new HashMap<>();
 
     /**
      * Creates a mapper.
@@ -37,7 +48,7 @@ public final class ExceptionMapper {
         return error;
     }
 
-    private static ApiError classify(Throwable thrown) {
+    private ApiError classify(Throwable thrown) {
         Throwable cause = ApiException.unwrap(thrown);
         if (cause instanceof ApiException expected) {
             return expected.error();
@@ -45,12 +56,28 @@ public final class ExceptionMapper {
         if (cause instanceof InvalidProtocolBufferException malformed) {
             return malformed(malformed);
         }
-        String incident = Long.toHexString(ThreadLocalRandom.current().nextLong());
-        LOG.error("Incident {}", incident, cause);
-        return new ApiError.InternalServerError(incident);
+        return new ApiError.InternalServerError(incidentOf(cause));
     }
 
-    public static ApiError malformed(InvalidProtocolBufferException thrown) {
+    /**
+     * Logs an unexpected exception and returns its incident id. A client may be able to cause it at will, so repetitions
+     * share one log entry and its id for some time.
+     */
+    private synchronized String incidentOf(Throwable cause) {
+        long now = System.nanoTime();
+        recentIncidents.values().removeIf(incident -> now - incident.loggedNanos() > REPEAT_INTERVAL.toNanos());
+        StackTraceElement[] stack = cause.getStackTrace();
+        String origin = cause.getClass().getName() + (stack.length == 0 ? "" : " at " + stack[0]);
+        Incident incident = recentIncidents.get(origin);
+        if (incident == null) {
+            incident = new Incident(Long.toHexString(ThreadLocalRandom.current().nextLong()), now);
+            recentIncidents.put(origin, incident);
+            LOG.error("Incident {}", incident.id(), cause);
+        }
+        return incident.id();
+    }
+
+    public static ApiError malformed(IOException thrown) {
         return new ApiError.InvalidRequest("message", "is not a valid protobuf message: " + thrown.getMessage());
     }
 }

@@ -2,41 +2,59 @@ package io.millrace.broker.listener.grpc;
 
 import akka.grpc.ProtobufSerializer;
 import akka.util.ByteString;
-import com.google.protobuf.InvalidProtocolBufferException;
-import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
-import io.millrace.broker.api.request.ExceptionMapper;
+import com.google.protobuf.Internal;
+import com.google.protobuf.Message;
+import io.millrace.broker.api.request.RequestParser;
 import io.millrace.protocol.protobuf.ByteStrings;
+import io.millrace.protocol.v1.AdminService;
+import io.millrace.protocol.v1.ClusterService;
 import io.millrace.protocol.v1.FetchResponse;
 import io.millrace.protocol.v1.FetchStreamResponse;
+import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.MessageService;
-import io.millrace.protocol.v1.ProduceRequest;
-import io.millrace.protocol.v1.ProduceStreamRequest;
+import java.lang.reflect.Field;
+import java.lang.reflect.ParameterizedType;
 import java.nio.ByteBuffer;
+import java.util.stream.Stream;
 
 /**
  * A protobuf serializer that avoids Akka gRPC's extra copy of each bytes field. When parsing, it copies Akka's
  * fragmented input into one array that only the message uses, and the bytes fields alias that array. When serializing,
- * it references the bytes fields instead of copying them.
+ * it references the bytes fields instead of copying them. It parses with {@link RequestParser}.
  */
-final class AliasingSerializer<T extends MessageLite> implements ProtobufSerializer<T> {
-    private final Parser<T> parser;
+final class AliasingSerializer<T extends Message> implements ProtobufSerializer<T> {
+    private final T prototype;
 
-    private AliasingSerializer(Parser<T> parser) {
-        this.parser = parser;
+    private AliasingSerializer(T prototype) {
+        this.prototype = prototype;
     }
 
     /**
-     * Installs this serializer for the messages that carry records. This affects all servers in the process, because
-     * the generated handlers use static serializers.
+     * Installs this serializer for all requests, and for the responses that carry records. This affects all servers in
+     * the process, because the generated handlers use static serializers.
      */
     static void install() {
-        MessageService.Serializers.ProduceRequestSerializer = new AliasingSerializer<>(ProduceRequest.parser());
-        MessageService.Serializers.ProduceStreamRequestSerializer =
-                new AliasingSerializer<>(ProduceStreamRequest.parser());
-        MessageService.Serializers.FetchResponseSerializer = new AliasingSerializer<>(FetchResponse.parser());
+        Stream.of(
+                        MessageService.Serializers.class,
+                        ClusterService.Serializers.class,
+                        AdminService.Serializers.class,
+                        GroupService.Serializers.class)
+                .flatMap(serializers -> Stream.of(serializers.getFields()))
+                .filter(field -> field.getName().endsWith("RequestSerializer"))
+                .forEach(AliasingSerializer::install);
+        MessageService.Serializers.FetchResponseSerializer =
+                new AliasingSerializer<>(FetchResponse.getDefaultInstance());
         MessageService.Serializers.FetchStreamResponseSerializer =
-                new AliasingSerializer<>(FetchStreamResponse.parser());
+                new AliasingSerializer<>(FetchStreamResponse.getDefaultInstance());
+    }
+
+    private static void install(Field serializer) {
+        Class<?> type = (Class<?>) ((ParameterizedType) serializer.getGenericType()).getActualTypeArguments()[0];
+        try {
+            serializer.set(null, new AliasingSerializer<>(Internal.getDefaultInstance(type.asSubclass(Message.class))));
+        } catch (IllegalAccessException e) {
+            throw new LinkageError("Akka gRPC no longer generates replaceable serializers", e);
+        }
     }
 
     @Override
@@ -51,10 +69,6 @@ final class AliasingSerializer<T extends MessageLite> implements ProtobufSeriali
 
     @Override
     public T deserialize(ByteString bytes) {
-        try {
-            return ByteStrings.parseAliased(parser, bytes.toArray());
-        } catch (InvalidProtocolBufferException e) {
-            throw ExceptionMapper.malformed(e).asException();
-        }
+        return RequestParser.parse(prototype, ByteBuffer.wrap(bytes.toArray()));
     }
 }

@@ -2,9 +2,8 @@ package io.millrace.broker.listener.stream;
 
 import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.CodedOutputStream;
-import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.Message;
 import com.google.protobuf.MessageLite;
-import com.google.protobuf.Parser;
 import com.google.protobuf.WireFormat;
 import io.millrace.broker.api.Apis;
 import io.millrace.broker.api.fetch.FetchApi;
@@ -17,6 +16,7 @@ import io.millrace.broker.api.request.ConnectionId;
 import io.millrace.broker.api.request.ErrorDescriptions;
 import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.api.request.RequestContext;
+import io.millrace.broker.api.request.RequestParser;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import io.millrace.partition.raft.log.FileSlice;
@@ -79,14 +79,14 @@ public final class NativeApiHandler implements NativeService {
         return RequestContext.anonymous(new ConnectionId(InetSocketAddress.createUnresolved(client, 0)));
     }
 
-    private abstract static class AbstractSession<Q extends MessageLite> implements Session {
-        private final Parser<Q> parser;
+    private abstract static class AbstractSession<Q extends Message> implements Session {
+        private final Q prototype;
         private final int bytesMax;
         private @Nullable ApiError refusal;
         private volatile boolean stopping;
 
-        AbstractSession(Parser<Q> parser, int bytesMax) {
-            this.parser = parser;
+        AbstractSession(Q prototype, int bytesMax) {
+            this.prototype = prototype;
             this.bytesMax = bytesMax;
         }
 
@@ -140,11 +140,7 @@ public final class NativeApiHandler implements NativeService {
         abstract MessageLite failed(long id, Throwable thrown);
 
         Q parse(ByteBuffer request) {
-            try {
-                return ByteStrings.parseAliased(parser, request);
-            } catch (InvalidProtocolBufferException e) {
-                throw ExceptionMapper.malformed(e).asException();
-            }
+            return RequestParser.parse(prototype, request);
         }
 
         Reply reply(OutboundResponse<? extends MessageLite> outbound) {
@@ -161,7 +157,7 @@ public final class NativeApiHandler implements NativeService {
         private volatile boolean closed;
 
         ProduceSession(String client) {
-            super(ProduceStreamRequest.parser(), requestBytesMax);
+            super(ProduceStreamRequest.getDefaultInstance(), requestBytesMax);
             this.client = client;
             this.writes = produceApi.open(callerOf(client));
         }
@@ -228,7 +224,7 @@ public final class NativeApiHandler implements NativeService {
         private volatile boolean closed;
 
         FetchSession(String client) {
-            super(FetchStreamRequest.parser(), FETCH_BYTES_MAX);
+            super(FetchStreamRequest.getDefaultInstance(), FETCH_BYTES_MAX);
             this.client = fetchApi.open(callerOf(client), true);
         }
 
