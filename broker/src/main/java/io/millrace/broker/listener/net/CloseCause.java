@@ -19,7 +19,9 @@ public enum CloseCause {
     /** The connection was evicted to free memory. */
     MEMORY_LIMIT,
     UNKNOWN_PROTOCOL,
-    PROTOCOL_ERROR;
+    PROTOCOL_ERROR,
+    /** A bug in the broker, or a lack of direct memory. */
+    INTERNAL_ERROR;
 
     /** Returns the value of the metric label. */
     public String label() {

@@ -1,0 +1,252 @@
+package io.millrace.broker.listener.grpc.transport;
+
+import akka.NotUsed;
+import akka.http.javadsl.model.HttpEntities;
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.RequestEntity;
+import akka.japi.Pair;
+import akka.stream.javadsl.Source;
+import akka.util.ByteString;
+import io.grpc.Status;
+import io.millrace.broker.api.ApiError;
+import io.millrace.broker.api.ApiException;
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.partition.net.ClientText;
+import io.millrace.partition.net.ReceiveMemoryPool;
+import io.netty.buffer.ByteBuf;
+import io.netty.handler.codec.http.HttpMethod;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http2.Http2Exception;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2Stream;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One gRPC call: it validates the headers, receives the messages, and invokes the method's handler.
+ *
+ * <p>A method with a single request is invoked when that request is complete, with a strict entity. A method with a
+ * stream of requests is invoked at once, and takes each message on demand.
+ *
+ * <p>Confined to the connection's event loop, except for the methods that take messages and invoke the handler.
+ */
+final class GrpcCall {
+    /** Fewer bytes are not worth a task on the event loop. They are returned with the next DATA frame. */
+    private static final int WINDOW_UPDATE_BYTES_MIN = 16 << 10;
+
+    /** The state of a call whose request is still arriving. */
+    private record Receiving(GrpcMethod method, HttpRequest request, MessageDeframer deframer) {}
+
+    private final GrpcConnectionHandler connection;
+    private final ClientConnection client;
+    private final Http2Stream stream;
+    private final GrpcTransport transport;
+    private final GrpcTransport.Options options;
+    private final ReceiveMemoryPool.Account account;
+    private final ResponseWriter response;
+    private final RequestQueue requests = new RequestQueue();
+    private final AtomicBoolean windowUpdateScheduled = new AtomicBoolean();
+    private final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+    private @Nullable Receiving receiving;
+    private long receiveStartNanos;
+
+    GrpcCall(GrpcConnectionHandler connection, Http2Stream stream, GrpcTransport transport) {
+        this.connection = connection;
+        this.client = connection.client();
+        this.stream = stream;
+        this.transport = transport;
+        this.options = transport.options();
+        this.account = client.receiveMemory()
+                .open(client.remoteAddress().getAddress(), () -> connection.execute(this::onEvicted));
+        this.response = new ResponseWriter(connection, stream, account, options, this::stopReceiving);
+    }
+
+    void start(Http2Headers headers) {
+        String path = String.valueOf(headers.path());
+        GrpcTransport.Route route = transport.routeOf(path);
+        String encoding = headers.get(GrpcHeaders.ENCODING, "identity").toString();
+        boolean gzip = encoding.equalsIgnoreCase("gzip");
+        if (!HttpMethod.POST.asciiName().contentEquals(headers.method())) {
+            response.reject(
+                    HttpResponseStatus.METHOD_NOT_ALLOWED, Status.INTERNAL.withDescription("the method must be POST"));
+        } else if (!GrpcHeaders.hasGrpcContentType(headers)) {
+            response.reject(
+                    HttpResponseStatus.UNSUPPORTED_MEDIA_TYPE,
+                    Status.INTERNAL.withDescription("the content type must be application/grpc"));
+        } else if (route == null) {
+            rejectAsUnimplemented("there is no method " + ClientText.escape(path));
+        } else if (!gzip && !encoding.equalsIgnoreCase("identity")) {
+            rejectAsUnimplemented("grpc-encoding " + ClientText.escape(encoding) + " is not supported; use gzip");
+        } else if (!transport.admitCall(connection)) {
+            fail(new ApiError.Overloaded("too many gRPC calls are open on this broker", options.callsMax()));
+        } else {
+            HttpRequest request = route.template().addHeaders(GrpcHeaders.metadataOf(headers));
+            GrpcMethod method = route.method();
+            receiving = new Receiving(method, request, new MessageDeframer(options.messageBytesMax(), gzip));
+            receiveStartNanos = connection.nowNanos();
+            if (method.streamsRequests()) {
+                options.handlerExecutor().execute(() -> invoke(method, request, this::streamedEntity));
+            }
+        }
+    }
+
+    /** Consumes the payload of a DATA frame, and returns the bytes to return to the flow-control window now. */
+    int onData(ByteBuf data) {
+        int receivedBytes = data.readableBytes();
+        try {
+            while (receiving != null && data.isReadable()) {
+                readMessage(receiving, data);
+            }
+        } catch (ApiException e) {
+            response.fail(e);
+        }
+        return requests.updateWindow(receivedBytes);
+    }
+
+    private void readMessage(Receiving state, ByteBuf data) {
+        MessageDeframer deframer = state.deframer();
+        if (!state.method().streamsRequests() && !requests.isEmpty()) {
+            throw new ApiError.InvalidRequest("message", "the method takes one message, but the call has more")
+                    .asException();
+        }
+        if (state.method().streamsRequests() && !deframer.hasPartialMessage()) {
+            receiveStartNanos = connection.nowNanos();
+        }
+        int before = deframer.memoryBytes();
+        RequestMessage message = deframer.read(data);
+        int growth = (message == null ? deframer.memoryBytes() : message.memoryBytes()) - before;
+        if (growth > 0 && !account.charge(growth)) {
+            onEvicted();
+        } else if (message != null) {
+            requests.add(message);
+        }
+    }
+
+    void onEndOfRequest() {
+        Receiving state = receiving;
+        if (state == null) {
+            return;
+        }
+        receiving = null;
+        if (state.deframer().hasPartialMessage()) {
+            fail(new ApiError.InvalidRequest("message", "the call ended in the middle of a message"));
+        } else if (state.method().streamsRequests()) {
+            requests.end();
+        } else if (requests.isEmpty()) {
+            fail(new ApiError.InvalidRequest("message", "the method takes one message, but the call has none"));
+        } else {
+            // After decompression, the handler runs on the same thread, so that inflated messages are never queued.
+            Executor executor = requests.isNextCompressed() ? options.inflateExecutor() : options.handlerExecutor();
+            executor.execute(() -> invoke(state.method(), state.request(), this::strictEntity));
+        }
+    }
+
+    void checkDeadlines(long nowNanos) {
+        response.checkDeadline(nowNanos);
+        if (receiving == null) {
+            return;
+        }
+        // A stream may be silent between messages, and flow control may stop it while messages are queued.
+        if (receiving.method().streamsRequests() && (!receiving.deframer().hasPartialMessage() || !requests.isEmpty())) {
+            receiveStartNanos = nowNanos;
+        } else if (nowNanos - receiveStartNanos >= client.receiveTimeout().toNanos()) {
+            fail(new ApiError.RequestTimedOut());
+        }
+    }
+
+    /** Releases everything that the call holds. */
+    void onStreamClosed() {
+        stopReceiving();
+        response.onStreamClosed();
+        account.close();
+        ended.complete(null);
+    }
+
+    private void stopReceiving() {
+        receiving = null;
+        requests.cancel();
+    }
+
+    private void onEvicted() {
+        response.abort(new ApiError.Overloaded(
+                        "too many bytes are being received on this broker (millrace.client.receive-memory)",
+                        client.receiveMemory().bytesMax())
+                .asException());
+    }
+
+    private void fail(ApiError error) {
+        response.fail(error.asException());
+    }
+
+    private void rejectAsUnimplemented(String description) {
+        response.reject(HttpResponseStatus.OK, Status.UNIMPLEMENTED.withDescription(description));
+    }
+
+    private void invoke(GrpcMethod method, HttpRequest request, Supplier<RequestEntity> entity) {
+        if (ended.isDone()) {
+            return;
+        }
+        try {
+            var unused = method.handler()
+                    .handle(request.withEntity(entity.get()), client, ended)
+                    .thenAccept(result -> response.send(result, method.reservesResponseMemory()))
+                    .exceptionally(this::failFromAnyThread);
+        } catch (Exception e) {
+            failFromAnyThread(e);
+        }
+    }
+
+    private @Nullable Void failFromAnyThread(Throwable cause) {
+        connection.executeLater(() -> response.fail(cause));
+        return null;
+    }
+
+    private RequestEntity strictEntity() {
+        return HttpEntities.create(GrpcHeaders.AKKA_CONTENT_TYPE, takeMessage().orElseThrow());
+    }
+
+    private RequestEntity streamedEntity() {
+        Source<ByteString, NotUsed> messages = Source.unfoldAsync(NotUsed.getInstance(), state -> nextMessage()
+                .thenApply(next -> next.map(message -> Pair.create(state, message))));
+        return HttpEntities.createChunked(GrpcHeaders.AKKA_CONTENT_TYPE, messages);
+    }
+
+    private CompletionStage<Optional<ByteString>> nextMessage() {
+        return requests.whenReady().thenCompose(ready -> {
+            CompletableFuture<Optional<ByteString>> next = requests.isNextCompressed()
+                    ? CompletableFuture.supplyAsync(this::takeMessage, options.inflateExecutor())
+                    : CompletableFuture.completedFuture(takeMessage());
+            return next.whenComplete((message, thrown) -> scheduleWindowUpdate());
+        });
+    }
+
+    private Optional<ByteString> takeMessage() {
+        return requests.take().map(message -> {
+            account.release(message.memoryBytes());
+            return message.toPlainFrame(options.messageBytesMax());
+        });
+    }
+
+    private void scheduleWindowUpdate() {
+        if (requests.returnableBytes() >= WINDOW_UPDATE_BYTES_MIN && windowUpdateScheduled.compareAndSet(false, true)) {
+            connection.executeLater(this::updateWindow);
+        }
+    }
+
+    private void updateWindow() {
+        windowUpdateScheduled.set(false);
+        try {
+            if (connection.decoder().flowController().consumeBytes(stream, requests.updateWindow(0))) {
+                connection.flushSoon();
+            }
+        } catch (Http2Exception e) {
+            connection.onError(connection.context(), false, e);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+package io.millrace.broker.listener.grpc.transport;
+
+import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.HttpResponse;
+import io.millrace.broker.listener.net.ClientConnection;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * A method that the transport serves.
+ *
+ * @param path the request path, such as {@code /millrace.v1.MessageService/Produce}
+ * @param streamsRequests whether the client sends a stream of messages instead of exactly one
+ * @param reservesResponseMemory whether the service accounts for its responses. If it does not, the transport charges
+ *     unsent responses to the receive memory.
+ */
+public record GrpcMethod(String path, boolean streamsRequests, boolean reservesResponseMemory, Handler handler) {
+    /** The implementation of a method. */
+    @FunctionalInterface
+    public interface Handler {
+        /**
+         * Handles a call. It must not block.
+         *
+         * @param callEnded completes on an event loop when the response has been written to the socket, the call was
+         *     cancelled or the connection was closed
+         */
+        CompletionStage<HttpResponse> handle(
+                HttpRequest request, ClientConnection connection, CompletionStage<Void> callEnded) throws Exception;
+    }
+}

@@ -1,0 +1,145 @@
+package io.millrace.broker.listener.grpc.transport;
+
+import akka.grpc.Trailers;
+import akka.http.javadsl.model.HttpRequest;
+import akka.stream.Materializer;
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.ClientProtocol;
+import io.millrace.broker.listener.net.CloseCause;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelPipeline;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** gRPC over HTTP/2 with prior knowledge, as a protocol of the client port. Thread-safe. */
+public final class GrpcTransport implements ClientProtocol {
+    public static final String NAME = "grpc";
+
+    /** "PRI ", the start of the HTTP/2 connection preface. */
+    private static final int PREFACE_START = 0x50524920;
+
+    /**
+     * The limits and dependencies of all calls.
+     *
+     * @param messageBytesMax the limit on a request message, before and after decompression
+     * @param callsMax the limit on the open calls of all connections
+     * @param errors converts the exception that ends a call to its status
+     * @param responseMemoryScarce whether a client that does not read should lose its call early
+     * @param handlerExecutor runs the handlers
+     * @param inflateExecutor decompresses messages. A few bytes can cause much work there, so it should not share its
+     *     threads.
+     */
+    public record Options(
+            int messageBytesMax,
+            int callsMax,
+            Function<Throwable, Trailers> errors,
+            BooleanSupplier responseMemoryScarce,
+            Executor handlerExecutor,
+            Executor inflateExecutor,
+            Materializer materializer) {}
+
+    /** A method, and the part of its requests that never changes. */
+    record Route(GrpcMethod method, HttpRequest template) {}
+
+    private final Map<String, Route> routes;
+    private final Options options;
+    private final Set<GrpcConnectionHandler> connections = ConcurrentHashMap.newKeySet();
+    private final AtomicInteger openCalls = new AtomicInteger();
+    private final CompletableFuture<Void> drained = new CompletableFuture<>();
+    private volatile boolean draining;
+
+    public GrpcTransport(List<GrpcMethod> methods, Options options) {
+        this.routes = methods.stream()
+                .collect(Collectors.toMap(
+                        GrpcMethod::path, method -> new Route(method, HttpRequest.POST(method.path()))));
+        this.options = options;
+    }
+
+    @Override
+    public String name() {
+        return NAME;
+    }
+
+    @Override
+    public boolean matches(ByteBuf firstFourBytes) {
+        return firstFourBytes.getInt(firstFourBytes.readerIndex()) == PREFACE_START;
+    }
+
+    @Override
+    public void install(ChannelPipeline pipeline, ClientConnection connection) {
+        GrpcConnectionHandler handler = new GrpcConnectionHandlerBuilder(this, connection).create();
+        pipeline.addLast(handler);
+        connections.add(handler);
+        var unused = pipeline.channel().closeFuture().addListener(closed -> {
+            connections.remove(handler);
+            checkDrained();
+        });
+        if (draining) {
+            handler.drain();
+        }
+    }
+
+    @Override
+    public CompletionStage<Void> drain() {
+        draining = true;
+        connections.forEach(GrpcConnectionHandler::drain);
+        checkDrained();
+        return drained.minimalCompletionStage();
+    }
+
+    private void checkDrained() {
+        if (draining && connections.isEmpty()) {
+            drained.complete(null);
+        }
+    }
+
+    Options options() {
+        return options;
+    }
+
+    @Nullable
+    Route routeOf(String path) {
+        return routes.get(path);
+    }
+
+    /**
+     * Returns whether a connection may start another call. At the limit, the connection with the most calls is closed
+     * to make room, so that a few clients cannot lock out the others. That connection itself cannot start a call.
+     */
+    boolean admitCall(GrpcConnectionHandler requester) {
+        if (openCalls.get() <= options.callsMax()) {
+            return true;
+        }
+        GrpcConnectionHandler largest = connections.stream()
+                .max(Comparator.comparingInt(GrpcConnectionHandler::callCount))
+                .orElse(requester);
+        if (largest.callCount() < requester.callCount() || largest.equals(requester)) {
+            return false;
+        }
+        largest.client()
+                .close(
+                        CloseCause.MEMORY_LIMIT,
+                        "it has " + largest.callCount() + " of the " + options.callsMax()
+                                + " gRPC calls that fit into the heap. Use fewer streams or a larger heap");
+        return true;
+    }
+
+    void onCallOpened() {
+        openCalls.incrementAndGet();
+    }
+
+    void onCallClosed() {
+        openCalls.decrementAndGet();
+    }
+}

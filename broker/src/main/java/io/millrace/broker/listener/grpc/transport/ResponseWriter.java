@@ -1,0 +1,292 @@
+package io.millrace.broker.listener.grpc.transport;
+
+import akka.grpc.Trailers;
+import akka.http.javadsl.model.HttpEntity;
+import akka.http.javadsl.model.HttpResponse;
+import akka.stream.javadsl.Sink;
+import akka.util.ByteString;
+import io.grpc.Status;
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.partition.net.RateLimitedLog;
+import io.millrace.partition.net.ReceiveMemoryPool;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
+import io.netty.channel.ChannelPromise;
+import io.netty.handler.codec.http.HttpResponseStatus;
+import io.netty.handler.codec.http2.Http2Error;
+import io.netty.handler.codec.http2.Http2Headers;
+import io.netty.handler.codec.http2.Http2Stream;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Subscriber;
+import org.reactivestreams.Subscription;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The response of one call: headers, messages and trailers.
+ *
+ * <p>The next message of a stream is requested when the previous one has been written to the socket. The service takes
+ * that demand as the signal to release the message's memory. Only while the whole connection has little unsent data,
+ * the next message is requested at once, so that small messages share a system call.
+ *
+ * <p>Confined to the connection's event loop, except for {@link #send}.
+ */
+final class ResponseWriter {
+    private static final RateLimitedLog LOG = new RateLimitedLog(LoggerFactory.getLogger(ResponseWriter.class));
+
+    private static final int READ_AHEAD_BYTES_MAX = 32 << 10;
+    /** The approximate size of the objects that a queued message needs. */
+    private static final int MESSAGE_OVERHEAD_BYTES = 256;
+    /** Copying a smaller message is cheaper than wrapping its pieces. */
+    private static final int COPIED_BYTES_MAX = 4 << 10;
+
+    private final GrpcConnectionHandler connection;
+    private final Http2Stream stream;
+    private final ReceiveMemoryPool.Account account;
+    private final GrpcTransport.Options options;
+    private final Runnable onFinished;
+
+    private @Nullable Subscription subscription;
+    private boolean headersWritten;
+    private boolean finished;
+    private int pendingWrites;
+    private long lastProgressNanos;
+
+    /**
+     * Creates a writer.
+     *
+     * @param onFinished called when the outcome of the call is decided, so that further requests are useless
+     */
+    ResponseWriter(
+            GrpcConnectionHandler connection,
+            Http2Stream stream,
+            ReceiveMemoryPool.Account account,
+            GrpcTransport.Options options,
+            Runnable onFinished) {
+        this.connection = connection;
+        this.stream = stream;
+        this.account = account;
+        this.options = options;
+        this.onFinished = onFinished;
+    }
+
+    /**
+     * Sends a handler's response. A stream is started even if the call has ended, and is then cancelled, so that it
+     * releases its resources. Thread-safe.
+     *
+     * @param reserved whether the service accounts for the response's memory
+     */
+    void send(HttpResponse response, boolean reserved) {
+        Http2Headers headers = GrpcHeaders.headersOf(response);
+        if (response.entity() instanceof HttpEntity.Strict strict) {
+            Http2Headers trailers = GrpcHeaders.trailersOf(response);
+            ByteString message = strict.getData();
+            connection.unsentBytes().addAndGet(memoryOf(message));
+            connection.executeLater(() -> {
+                writeHeaders(headers);
+                writeMessage(message, reserved, () -> {});
+                finish(trailers);
+            });
+        } else {
+            connection.executeLater(() -> writeHeaders(headers));
+            ((HttpEntity.Chunked) response.entity())
+                    .getChunks()
+                    .runWith(Sink.fromSubscriber(new ChunkSubscriber(reserved)), options.materializer());
+        }
+    }
+
+    /** Ends a call that no handler has seen. */
+    void reject(HttpResponseStatus httpStatus, Status status) {
+        finish(httpStatus, GrpcHeaders.trailersOf(new Trailers(status)));
+    }
+
+    /** Ends the call with an error, after the messages that are already queued. */
+    void fail(Throwable cause) {
+        if (!finished) {
+            finish(GrpcHeaders.trailersOf(options.errors().apply(cause)));
+        }
+    }
+
+    /** Ends the call with an error, and drops the messages that are queued. */
+    void abort(Throwable cause) {
+        if (connection.encoder().flowController().hasFlowControlled(stream)) {
+            reset(Http2Error.ENHANCE_YOUR_CALM); // clients report this as RESOURCE_EXHAUSTED
+        } else {
+            fail(cause);
+        }
+    }
+
+    /**
+     * Resets the call if the client has stopped reading. A consumer may pause for a long time, so the short timeout
+     * applies only while other clients need the memory.
+     */
+    void checkDeadline(long nowNanos) {
+        if (pendingWrites == 0) {
+            return;
+        }
+        ClientConnection client = connection.client();
+        Duration timeout = options.responseMemoryScarce().getAsBoolean() ? client.receiveTimeout() : client.idleTimeout();
+        if (nowNanos - lastProgressNanos >= timeout.toNanos()) {
+            LOG.warn("Resetting a gRPC call from {}: it has read no response for {} ms", client.id(), timeout.toMillis());
+            reset(Http2Error.ENHANCE_YOUR_CALM);
+        }
+    }
+
+    void onStreamClosed() {
+        markFinished();
+    }
+
+    private void writeHeaders(Http2Headers headers) {
+        if (!finished) {
+            headersWritten = true;
+            var unused = connection
+                    .encoder()
+                    .writeHeaders(connection.context(), stream.id(), headers, 0, false, newWrite(() -> {}));
+        }
+    }
+
+    /** Writes a message that has been added to the connection's unsent bytes. */
+    private void writeMessage(ByteString message, boolean reserved, Runnable onWritten) {
+        long bytes = memoryOf(message);
+        if (finished || (!reserved && !account.charge(bytes))) {
+            connection.unsentBytes().addAndGet(-bytes);
+            if (!finished) {
+                reset(Http2Error.ENHANCE_YOUR_CALM); // another thread has just evicted the call
+            }
+            return;
+        }
+        ChannelPromise written = newWrite(() -> {
+            connection.unsentBytes().addAndGet(-bytes);
+            if (!reserved) {
+                account.release(bytes);
+            }
+            onWritten.run();
+        });
+        var unused = connection.encoder().writeData(connection.context(), stream.id(), wrap(message), 0, false, written);
+    }
+
+    private void finish(Http2Headers trailers) {
+        finish(HttpResponseStatus.OK, trailers);
+    }
+
+    private void finish(HttpResponseStatus httpStatus, Http2Headers trailers) {
+        if (finished) {
+            return;
+        }
+        markFinished();
+        Http2Headers last =
+                headersWritten ? trailers : GrpcHeaders.responseHeaders(httpStatus).add(trailers);
+        ChannelPromise written = newWrite(() -> {
+            if (stream.state().remoteSideOpen()) {
+                // Ask the client to stop sending (RFC 9113, section 8.1).
+                connection.executeLater(() -> reset(Http2Error.NO_ERROR));
+            }
+        });
+        var unused = connection.encoder().writeHeaders(connection.context(), stream.id(), last, 0, true, written);
+    }
+
+    private void reset(Http2Error error) {
+        if (stream.state() != Http2Stream.State.CLOSED) {
+            var unused = connection.resetStream(
+                    connection.context(),
+                    stream.id(),
+                    error.code(),
+                    connection.context().newPromise());
+            // Netty would keep the queued messages until the reset is written, which the client can prevent.
+            stream.close();
+            connection.flushSoon();
+        }
+    }
+
+    private void markFinished() {
+        finished = true;
+        onFinished.run();
+        if (subscription != null) {
+            subscription.cancel();
+            subscription = null;
+        }
+    }
+
+    /** Returns the promise for a write. The action runs when the write has succeeded or failed. */
+    private ChannelPromise newWrite(Runnable action) {
+        if (pendingWrites++ == 0) {
+            lastProgressNanos = connection.nowNanos();
+        }
+        connection.flushSoon();
+        return connection.context().newPromise().addListener(done -> {
+            pendingWrites--;
+            lastProgressNanos = connection.nowNanos();
+            action.run();
+        });
+    }
+
+    private static long memoryOf(ByteString message) {
+        return (long) message.size() + MESSAGE_OVERHEAD_BYTES;
+    }
+
+    private static ByteBuf wrap(ByteString message) {
+        if (message.size() <= COPIED_BYTES_MAX) {
+            return Unpooled.wrappedBuffer(message.toArrayUnsafe());
+        }
+        List<ByteBuffer> pieces = new ArrayList<>();
+        message.getByteBuffers().forEach(pieces::add);
+        return Unpooled.wrappedBuffer(pieces.toArray(ByteBuffer[]::new));
+    }
+
+    /** Receives the chunks of a streamed response on Akka's threads. Each chunk is one message, or the trailers. */
+    private final class ChunkSubscriber implements Subscriber<HttpEntity.ChunkStreamPart> {
+        private final boolean reserved;
+        private @Nullable Subscription demand;
+
+        ChunkSubscriber(boolean reserved) {
+            this.reserved = reserved;
+        }
+
+        @Override
+        public void onSubscribe(Subscription started) {
+            demand = started;
+            connection.executeLater(() -> {
+                if (finished) {
+                    started.cancel();
+                } else {
+                    subscription = started;
+                    started.request(1);
+                }
+            });
+        }
+
+        @Override
+        public void onNext(HttpEntity.ChunkStreamPart chunk) {
+            if (chunk.isLastChunk()) {
+                Http2Headers trailers = GrpcHeaders.trailersOf(chunk.getTrailerHeaders());
+                connection.executeLater(() -> finish(trailers));
+                return;
+            }
+            Subscription source = Objects.requireNonNull(demand);
+            ByteString message = chunk.data();
+            boolean readAhead = connection.unsentBytes().addAndGet(memoryOf(message)) <= READ_AHEAD_BYTES_MAX;
+            connection.executeLater(() -> writeMessage(message, reserved, readAhead ? () -> {} : () -> source.request(1)));
+            if (readAhead) {
+                source.request(1);
+            }
+        }
+
+        @Override
+        public void onError(Throwable cause) {
+            connection.executeLater(() -> fail(cause));
+        }
+
+        @Override
+        public void onComplete() {
+            connection.executeLater(() -> {
+                if (!finished) {
+                    fail(new IllegalStateException("The response ended without a status"));
+                }
+            });
+        }
+    }
+}
