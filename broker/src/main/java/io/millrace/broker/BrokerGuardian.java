@@ -24,7 +24,6 @@ import io.millrace.broker.cluster.controller.RegistrationTracker;
 import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.InvalidSettingsException;
 import io.millrace.broker.error.ApiException;
-import io.millrace.broker.listener.grpc.GrpcServer;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.broker.replicas.LeaderEvacuator;
 import io.millrace.broker.storage.KnownMembers;
@@ -146,11 +145,14 @@ final class BrokerGuardian extends AbstractBehavior<BrokerGuardian.Command> {
         ActorContext<Command> context = getContext();
         ActorSystem<Void> system = context.getSystem();
         context.pipeToSelf(
-                GrpcServer.bind(
-                        system,
-                        shared.liveSettings(),
-                        backend,
-                        resources.connections().clients()),
+                resources
+                        .connections()
+                        .serveClients(
+                                system,
+                                shared.liveSettings(),
+                                backend,
+                                readiness,
+                                resources.metrics().clientPort()),
                 (binding, failure) -> failure == null
                         ? Event.CLIENT_PORT_BOUND
                         : new BindFailed(

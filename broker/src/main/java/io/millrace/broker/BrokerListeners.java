@@ -1,18 +1,48 @@
 package io.millrace.broker;
 
+import akka.Done;
+import akka.actor.CoordinatedShutdown;
+import akka.actor.typed.ActorSystem;
+import io.millrace.broker.api.Apis;
+import io.millrace.broker.api.memory.RequestMemoryPool;
+import io.millrace.broker.cluster.ClusterRemoval;
 import io.millrace.broker.cluster.ReplicationNetwork;
 import io.millrace.broker.config.BrokerSettings;
+import io.millrace.broker.config.HostPort;
+import io.millrace.broker.config.LiveSettings;
+import io.millrace.broker.listener.grpc.GrpcServer;
+import io.millrace.broker.listener.net.ClientConnectionRegistry;
+import io.millrace.broker.listener.net.ClientListener;
+import io.millrace.broker.listener.net.ClientProtocol;
+import io.millrace.broker.listener.net.CloseCause;
 import io.millrace.broker.listener.net.ConnectionLimits;
+import io.millrace.broker.listener.stream.NativeApiHandler;
 import io.millrace.broker.listener.stream.NativeProtocolServer;
 import io.millrace.broker.observability.health.FileDescriptors;
+import io.millrace.broker.observability.health.Readiness;
+import io.millrace.broker.observability.metrics.ClientPortMeters;
 import io.millrace.broker.storage.StartupException;
 import io.millrace.partition.raft.transport.PeerConnections;
+import io.millrace.protocol.v1.GetNativeEndpointResponse;
 import java.io.Closeable;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /** The listeners that the broker runs itself. Akka manages all other ports. */
-record BrokerListeners(PeerConnections peers, NativeProtocolServer clients, ConnectionLimits limits)
+record BrokerListeners(
+        PeerConnections peers, ClientListener clients, NativeProtocolServer nativeServer, ConnectionLimits limits)
         implements Closeable {
+    /** How long requests in flight may continue after the client port is closed. */
+    private static final Duration DRAIN = Duration.ofSeconds(3);
+
+    /** The drain time of a removed broker, which is just enough to notify clients. */
+    private static final Duration DRAIN_REMOVED = Duration.ofMillis(100);
+
     /**
      * Opens the listeners for peers and native clients.
      *
@@ -23,16 +53,78 @@ record BrokerListeners(PeerConnections peers, NativeProtocolServer clients, Conn
                 new ConnectionLimits(settings, FileDescriptors.ofProcess().max());
         PeerConnections peers = ReplicationNetwork.open(settings, clusterId, limits::admitReplication);
         try {
-            return new BrokerListeners(peers, NativeProtocolServer.open(settings, limits::admitNativeClient), limits);
+            return new BrokerListeners(
+                    peers,
+                    new ClientListener(limits.clients()),
+                    NativeProtocolServer.open(settings, limits::admitNativeClient),
+                    limits);
         } catch (StartupException e) {
             peers.close();
             throw e;
         }
     }
 
+    /** Opens the client port. A graceful shutdown closes it and drains the requests in flight. */
+    CompletionStage<InetSocketAddress> serveClients(
+            ActorSystem<?> system, LiveSettings live, Apis apis, Readiness readiness, ClientPortMeters meters) {
+        List<ClientProtocol> protocols =
+                List.of(new GrpcServer(system, live, apis, readiness::isReady, serveNative(system, live, apis)));
+        registerMeters(meters, protocols);
+        CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
+        shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-client-port", () -> {
+            var unused = clients.drain();
+            return CompletableFuture.completedFuture(Done.getInstance());
+        });
+        shutdown.addTask(
+                CoordinatedShutdown.PhaseServiceRequestsDone(), "drain-client-requests", () -> clients.shutDown(
+                                ClusterRemoval.isShutdownReason(system) ? DRAIN_REMOVED : DRAIN)
+                        .thenApply(closed -> Done.getInstance()));
+        HostPort address = live.get().clientListener().address();
+        return clients.bind(new InetSocketAddress(address.host(), address.port()), protocols);
+    }
+
+    private void registerMeters(ClientPortMeters meters, List<ClientProtocol> protocols) {
+        ClientConnectionRegistry connections = clients.connections();
+        meters.registerReceiveMemory(connections.receiveMemory()::bytes);
+        for (ClientProtocol protocol : protocols) {
+            meters.registerConnections(protocol.name(), () -> connections.connectionCount(protocol.name()));
+        }
+        for (CloseCause cause : CloseCause.values()) {
+            meters.registerClosedConnections(cause.label(), () -> connections.closeCount(cause));
+        }
+    }
+
+    /** Starts the native protocol on its own port. */
+    private GetNativeEndpointResponse serveNative(ActorSystem<?> system, LiveSettings live, Apis apis) {
+        BrokerSettings settings = live.get();
+        RequestMemoryPool memory = new RequestMemoryPool(
+                () -> live.get().clientListener().connectionBytesMax(),
+                () -> live.get().clientListener().pendingBytesMax());
+        nativeServer.serve(
+                new NativeApiHandler(apis, memory, settings.requestBytesMax()),
+                system.executionContext(),
+                settings.clientListener().inFlightRequestsMax());
+        CoordinatedShutdown.get(system)
+                .addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), "drain-native", () -> nativeServer
+                        .stop()
+                        .completeOnTimeout(
+                                null,
+                                (ClusterRemoval.isShutdownReason(system) ? DRAIN_REMOVED : DRAIN).toMillis(),
+                                TimeUnit.MILLISECONDS)
+                        .thenApply(ended -> {
+                            nativeServer.close();
+                            return Done.getInstance();
+                        }));
+        return GetNativeEndpointResponse.newBuilder()
+                .setPort(settings.clientListener().nativePortForClients(nativeServer.port()))
+                .setIdentity(nativeServer.identity())
+                .build();
+    }
+
     @Override
     public void close() {
         peers.close();
         clients.close();
+        nativeServer.close();
     }
 }

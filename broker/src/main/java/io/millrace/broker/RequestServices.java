@@ -178,7 +178,6 @@ final class RequestServices {
                 settings.diskReserve(),
                 shared.diskReport(),
                 resources.connections().peers(),
-                resources.connections().clients()::connectionCount,
                 health,
                 GroupLagCache.of(groups, this::isLedLocally, SharedState::monotonicMillis));
         resources.metrics().registerGauges(sources);

@@ -309,8 +309,7 @@ class SettingsLoaderTest {
 
         assertThat(akka.getString("akka.persistence.journal.plugin")).isEqualTo("millrace.journal");
         assertThat(akka.getString("akka.cluster.sharding.passivation.strategy")).isEqualTo("none");
-        assertThat(akka.getInt("akka.http.server.http2.min-collect-strict-entity-size"))
-                .isEqualTo(1);
+        assertThat(akka.getString("akka.http.server.request-timeout")).isEqualTo("infinite");
         assertThat(load(Map.of("akka.http.server.idle-timeout", "7 s"))
                         .akka()
                         .getDuration("akka.http.server.idle-timeout"))

@@ -69,6 +69,6 @@ final class AliasingSerializer<T extends Message> implements ProtobufSerializer<
 
     @Override
     public T deserialize(ByteString bytes) {
-        return RequestParser.parse(prototype, ByteBuffer.wrap(bytes.toArray()));
+        return RequestParser.parse(prototype, ByteBuffer.wrap(bytes.toArrayUnsafe()));
     }
 }

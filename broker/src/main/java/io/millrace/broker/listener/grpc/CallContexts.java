@@ -1,7 +1,6 @@
 package io.millrace.broker.listener.grpc;
 
 import akka.grpc.javadsl.Metadata;
-import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
 import io.millrace.broker.api.request.ConnectionId;
@@ -22,14 +21,6 @@ final class CallContexts {
     private static final Pattern TIMEOUT = Pattern.compile("[0-9]{1,8}[HMSmun]");
 
     private CallContexts() {}
-
-    /** Returns the connection of a request, from its {@code remoteAddress} attribute. */
-    static ConnectionId connectionOf(HttpRequest request) {
-        return request.getAttribute(AttributeKeys.remoteAddress)
-                .flatMap(remote -> remote.getAddress().map(host -> new InetSocketAddress(host, remote.getPort())))
-                .map(ConnectionId::new)
-                .orElse(ConnectionId.UNKNOWN);
-    }
 
     /** Adds the internal header, and removes any that the client sent. Every request must pass through here. */
     static HttpRequest attach(HttpRequest request, ConnectionId connection) {

@@ -1,14 +1,9 @@
 package io.millrace.broker.listener.grpc;
 
-import akka.actor.ClassicActorSystemProvider;
-import akka.grpc.internal.GrpcProtocolNative;
-import akka.grpc.internal.Identity$;
-import akka.grpc.javadsl.GrpcExceptionHandler;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.headers.RawHeader;
 import akka.japi.function.Function;
-import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.observability.health.Readiness;
 import io.millrace.protocol.ClusterIdHeader;
@@ -19,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** The broker's side of {@link ClusterIdHeader}: rejects calls for another cluster and labels every response. */
+/** The broker's side of {@link ClusterIdHeader}: rejects calls for another cluster and labels the other responses. */
 final class ClusterIdFilter {
     private static final String HEALTH_PATH = "/" + ClusterService.name + "/GetHealth";
 
@@ -27,19 +22,14 @@ final class ClusterIdFilter {
     private static final int ID_LENGTH_MAX = 64;
 
     private final Supplier<Optional<String>> clusterId;
-    private final ExceptionMapper exceptionMapper;
-    private final ClassicActorSystemProvider system;
 
     /**
      * Creates a filter.
      *
      * @param clusterId supplies the cluster id, which is empty until this broker has found its cluster
      */
-    ClusterIdFilter(
-            Supplier<Optional<String>> clusterId, ExceptionMapper exceptionMapper, ClassicActorSystemProvider system) {
+    ClusterIdFilter(Supplier<Optional<String>> clusterId) {
         this.clusterId = clusterId;
-        this.exceptionMapper = exceptionMapper;
-        this.system = system;
     }
 
     Function<HttpRequest, CompletionStage<HttpResponse>> around(
@@ -47,8 +37,9 @@ final class ClusterIdFilter {
         return request -> {
             Optional<ApiError> rejection = request.getHeader(ClusterIdHeader.NAME)
                     .flatMap(expected -> rejection(request, expected.value(), clusterId.get()));
-            return (rejection.isPresent() ? reject(request, rejection.get()) : handler.apply(request))
-                    .thenApply(this::label);
+            return rejection.isPresent()
+                    ? CompletableFuture.failedFuture(rejection.get().asException())
+                    : handler.apply(request).thenApply(this::label);
         };
     }
 
@@ -71,14 +62,5 @@ final class ClusterIdFilter {
         }
         String shortened = expected.substring(0, Math.min(expected.length(), ID_LENGTH_MAX));
         return own.filter(id -> !id.equals(expected)).map(id -> new ApiError.InconsistentClusterId(shortened, id));
-    }
-
-    private CompletionStage<HttpResponse> reject(HttpRequest request, ApiError error) {
-        request.discardEntityBytes(system);
-        return CompletableFuture.completedFuture(GrpcExceptionHandler.standard(
-                error.asException(),
-                GrpcErrors.handler(exceptionMapper),
-                GrpcProtocolNative.newWriter(Identity$.MODULE$),
-                system));
     }
 }

@@ -4,9 +4,7 @@ import akka.actor.ActorSystem;
 import akka.grpc.GrpcServiceException;
 import akka.grpc.Trailers;
 import akka.grpc.javadsl.MetadataBuilder;
-import akka.http.scaladsl.model.http2.PeerClosedStreamException;
 import akka.japi.Function;
-import akka.stream.StreamTcpException;
 import akka.util.ByteString;
 import com.google.protobuf.Any;
 import com.google.rpc.ErrorInfo;
@@ -17,11 +15,14 @@ import io.millrace.broker.api.request.ExceptionMapper;
 import io.millrace.broker.error.ApiError;
 import io.millrace.broker.error.ApiException;
 import java.time.Duration;
+import java.util.concurrent.CancellationException;
 
 /** The conversion of errors to the status and trailers of a gRPC call. */
 final class GrpcErrors {
     static final String DOMAIN = "millrace";
     static final String DETAILS_TRAILER = "grpc-status-details-bin";
+    /** Repeats the reason of the details, for clients that cannot easily decode them. */
+    static final String REASON_TRAILER = "millrace-error-reason";
 
     private GrpcErrors() {}
 
@@ -30,20 +31,13 @@ final class GrpcErrors {
         return system -> thrown -> trailersOf(thrown, mapper);
     }
 
-    private static Trailers trailersOf(Throwable thrown, ExceptionMapper mapper) {
+    static Trailers trailersOf(Throwable thrown, ExceptionMapper mapper) {
         Throwable cause = ApiException.unwrap(thrown);
         if (cause instanceof GrpcServiceException grpc) {
-            return new Trailers(
-                    // Thrown by Akka gRPC for a malformed frame or an unknown encoding.
-                    grpc.status(), grpc.metadata());
+            return new Trailers(grpc.status(), grpc.metadata()); // a status that a standard service prescribes
         }
-        if (cause instanceof PeerClosedStreamException || cause instanceof StreamTcpException) {
-            return new Trailers(
-                    Status.CANCELLED); // The client disconnected or cancelled the call, which is not a broker error.
-        }
-        if (cause instanceof UnsupportedOperationException) {
-            // The generated handler throws this for an unknown method.
-            return new Trailers(Status.UNIMPLEMENTED.withDescription(cause.getMessage()));
+        if (cause instanceof CancellationException) {
+            return new Trailers(Status.CANCELLED); // the client has cancelled the call or disconnected
         }
         return trailers(mapper.toApiError(cause));
     }
@@ -70,6 +64,7 @@ final class GrpcErrors {
         return new Trailers(
                 Status.fromCodeValue(description.code().getNumber()).withDescription(description.message()),
                 new MetadataBuilder()
+                        .addText(REASON_TRAILER, description.reason().name())
                         .addBinary(
                                 DETAILS_TRAILER,
                                 ByteString.fromArrayUnsafe(details.build().toByteArray()))

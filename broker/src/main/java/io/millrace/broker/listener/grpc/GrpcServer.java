@@ -1,26 +1,20 @@
 package io.millrace.broker.listener.grpc;
 
-import akka.Done;
-import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
-import akka.actor.typed.javadsl.Adapter;
-import akka.grpc.javadsl.ServerReflection;
-import akka.grpc.javadsl.ServiceHandler;
-import akka.http.javadsl.Http;
-import akka.http.javadsl.ServerBinding;
+import akka.grpc.ServiceDescription;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
-import akka.http.javadsl.settings.ServerSettings;
 import akka.japi.function.Function;
+import akka.stream.SystemMaterializer;
+import com.google.protobuf.Descriptors.MethodDescriptor;
+import com.google.protobuf.Descriptors.ServiceDescriptor;
 import io.millrace.broker.api.Apis;
-import io.millrace.broker.api.memory.RequestMemoryPool;
 import io.millrace.broker.api.request.ConnectionId;
-import io.millrace.broker.api.request.ExceptionMapper;
-import io.millrace.broker.cluster.ClusterRemoval;
-import io.millrace.broker.config.BrokerSettings;
 import io.millrace.broker.config.LiveSettings;
-import io.millrace.broker.listener.stream.NativeApiHandler;
-import io.millrace.broker.listener.stream.NativeProtocolServer;
+import io.millrace.broker.listener.grpc.transport.GrpcMethod;
+import io.millrace.broker.listener.grpc.transport.GrpcTransport;
+import io.millrace.broker.listener.net.ClientConnection;
+import io.millrace.broker.listener.net.ClientProtocol;
 import io.millrace.protocol.v1.AdminService;
 import io.millrace.protocol.v1.AdminServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.ClusterService;
@@ -30,136 +24,152 @@ import io.millrace.protocol.v1.GroupService;
 import io.millrace.protocol.v1.GroupServicePowerApiHandlerFactory;
 import io.millrace.protocol.v1.MessageService;
 import io.millrace.protocol.v1.MessageServicePowerApiHandlerFactory;
-import java.time.Duration;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelPipeline;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Executor;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 
-/** The server that exposes all gRPC services on the client port. */
-public final class GrpcServer {
-    /** How long requests in flight may continue after the port is closed. */
-    private static final Duration DRAIN = Duration.ofSeconds(3);
+/** All gRPC services of a broker, as a protocol of the client port. Thread-safe. */
+public final class GrpcServer implements ClientProtocol {
+    /** The methods whose responses are reserved in the response memory. */
+    private static final Set<String> RECORD_METHODS =
+            Set.of("Produce", "ProduceStream", "Fetch", "FetchStream", "Subscribe", "Consume");
 
-    /** The drain time of a removed broker, which is just enough to notify clients. */
-    private static final Duration DRAIN_REMOVED = Duration.ofMillis(100);
+    /** The heap per open call. A call needs up to 16 KiB, so all calls together use at most a quarter of the heap. */
+    private static final int HEAP_BYTES_PER_CALL = 64 << 10;
 
-    private GrpcServer() {}
+    private static final long INFLATE_THREAD_IDLE_SECONDS = 10;
+
+    private final CallMemoryRegistry accounts;
+    private final ClusterIdFilter clusterIdFilter;
+    private final MessageGrpcService messages;
+    private final HealthGrpcService health;
+    private final GrpcTransport transport;
 
     /**
-     * Opens the client port. A graceful shutdown closes it and drains the requests in flight.
+     * Creates the services.
      *
-     * @param nativeServer the server for the native protocol, which is started and stopped together with the port
+     * @param ready whether the broker is ready to serve clients
      */
-    public static CompletionStage<ServerBinding> bind(
-            ActorSystem<?> system, LiveSettings live, Apis apis, NativeProtocolServer nativeServer) {
-        BrokerSettings settings = live.get();
-        return Http.get(system)
-                .newServerAt(
-                        settings.clientListener().address().host(),
-                        settings.clientListener().address().port())
-                // Enable HTTP/2 only for this port. Akka HTTP mishandles the upgrade of an HTTP/1.1 connection, which
-                // clients such as Java's request, and then responds incorrectly or not at all.
-                .withSettings(ServerSettings.create(Adapter.toClassic(system)).withHttp2Enabled(true))
-                .bind(handler(system, live, apis, nativeServer))
-                .thenApply(binding -> registerShutdownTasks(binding, system));
-    }
-
-    private static ServerBinding registerShutdownTasks(ServerBinding binding, ActorSystem<?> system) {
-        CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
-        shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "close-port", binding::unbind);
-        shutdown.addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), "end-requests", () -> binding.terminate(
-                        drainTimeout(system))
-                .thenApply(terminated -> Done.getInstance()));
-        return binding;
-    }
-
-    private static Duration drainTimeout(ActorSystem<?> system) {
-        return ClusterRemoval.isShutdownReason(system) ? DRAIN_REMOVED : DRAIN;
-    }
-
-    private static Function<HttpRequest, CompletionStage<HttpResponse>> handler(
-            ActorSystem<?> system, LiveSettings live, Apis apis, NativeProtocolServer nativeServer) {
-        BrokerSettings settings = live.get();
-        ExceptionMapper exceptionMapper = apis.errors();
-        CallMemoryRegistry accounts = new CallMemoryRegistry(apis.responseMemory());
-        MessageGrpcService messages = new MessageGrpcService(
-                apis,
-                accounts,
-                settings.clientListener().inFlightRequestsMax(),
-                GetNativeEndpointResponse.newBuilder()
-                        .setPort(settings.clientListener().nativePortForClients(nativeServer.port()))
-                        .setIdentity(nativeServer.identity())
-                        .build());
-        CoordinatedShutdown.get(system).addTask(CoordinatedShutdown.PhaseServiceUnbind(), "end-streams", () -> {
-            messages.stop();
-            return CompletableFuture.completedFuture(Done.getInstance());
-        });
-        AliasingSerializer.install();
-        ClusterGrpcService cluster = new ClusterGrpcService(apis.cluster());
-        AdminGrpcService admin = new AdminGrpcService(apis.admin());
-        GroupGrpcService groups = new GroupGrpcService(apis.groups());
-        Function<HttpRequest, CompletionStage<HttpResponse>> services = concat(
-                MessageServicePowerApiHandlerFactory.create(messages, GrpcErrors.handler(exceptionMapper), system),
-                ClusterServicePowerApiHandlerFactory.create(cluster, GrpcErrors.handler(exceptionMapper), system),
-                AdminServicePowerApiHandlerFactory.create(admin, GrpcErrors.handler(exceptionMapper), system),
-                GroupServicePowerApiHandlerFactory.create(groups, GrpcErrors.handler(exceptionMapper), system),
-                ServerReflection.create(
-                        List.of(
-                                MessageService.description,
-                                ClusterService.description,
-                                AdminService.description,
-                                GroupService.description),
-                        system));
-        FrameSizeLimiter limit = new FrameSizeLimiter(settings.requestBytesMax());
-        RequestMemoryPool memory = new RequestMemoryPool(
-                () -> live.get().clientListener().connectionBytesMax(),
-                () -> live.get().clientListener().pendingBytesMax());
-        serveNativeProtocol(
-                nativeServer, new NativeApiHandler(apis, memory, settings.requestBytesMax()), system, settings);
-        RequestMemoryPool unbounded = new RequestMemoryPool(() -> Long.MAX_VALUE, () -> Long.MAX_VALUE);
-        return new ClusterIdFilter(apis.clusterId(), exceptionMapper, system).around(request -> {
-            ConnectionId connectionId = CallContexts.connectionOf(request);
-            String connection = connectionId.key();
-            // Other requests are small, and must still get through when producers have filled the memory.
-            RequestMemoryPool.Lease lease = (isCallTo(request, "Produce") ? memory : unbounded).open(connection);
-            HttpRequest limited = limit.applyTo(CallContexts.attach(request, connectionId), lease);
-            boolean carriesRecords =
-                    isCallTo(request, "Produce") || isCallTo(request, "Fetch") || isCallTo(request, "Subscribe");
-            return (carriesRecords ? accounts.serve(limited, connection, services) : services.apply(limited))
-                    .whenComplete((response, thrown) -> lease.onResponse());
-        });
-    }
-
-    private static void serveNativeProtocol(
-            NativeProtocolServer nativeServer,
-            NativeApiHandler nativeApi,
+    public GrpcServer(
             ActorSystem<?> system,
-            BrokerSettings settings) {
-        nativeServer.serve(
-                nativeApi, system.executionContext(), settings.clientListener().inFlightRequestsMax());
-        CoordinatedShutdown shutdown = CoordinatedShutdown.get(system);
-        shutdown.addTask(CoordinatedShutdown.PhaseServiceUnbind(), "end-links", () -> {
-            var unused = nativeServer.stop();
-            return CompletableFuture.completedFuture(Done.getInstance());
+            LiveSettings live,
+            Apis apis,
+            BooleanSupplier ready,
+            GetNativeEndpointResponse nativeEndpoint) {
+        AliasingSerializer.install();
+        var errors = GrpcErrors.handler(apis.errors());
+        this.accounts = new CallMemoryRegistry(apis.responseMemory());
+        this.clusterIdFilter = new ClusterIdFilter(apis.clusterId());
+        this.messages = new MessageGrpcService(
+                apis, accounts, live.get().clientListener().inFlightRequestsMax(), nativeEndpoint);
+        this.health = new HealthGrpcService(
+                ready, Set.of(MessageService.name, ClusterService.name, AdminService.name, GroupService.name));
+
+        List<GrpcMethod> methods = new ArrayList<>();
+        methods.addAll(methodsOf(
+                MessageService.description, MessageServicePowerApiHandlerFactory.create(messages, errors, system)));
+        methods.addAll(methodsOf(
+                ClusterService.description,
+                ClusterServicePowerApiHandlerFactory.create(new ClusterGrpcService(apis.cluster()), errors, system)));
+        methods.addAll(methodsOf(
+                AdminService.description,
+                AdminServicePowerApiHandlerFactory.create(new AdminGrpcService(apis.admin()), errors, system)));
+        methods.addAll(methodsOf(
+                GroupService.description,
+                GroupServicePowerApiHandlerFactory.create(new GroupGrpcService(apis.groups()), errors, system)));
+        methods.addAll(health.methods(errors, system));
+        methods.addAll(ReflectionGrpcService.methods(
+                List.of(
+                        descriptorOf(MessageService.description),
+                        descriptorOf(ClusterService.description),
+                        descriptorOf(AdminService.description),
+                        descriptorOf(GroupService.description),
+                        HealthGrpcService.SERVICE),
+                errors,
+                system));
+        this.transport = new GrpcTransport(methods, transportOptions(system, live, apis));
+    }
+
+    private static GrpcTransport.Options transportOptions(ActorSystem<?> system, LiveSettings live, Apis apis) {
+        return new GrpcTransport.Options(
+                live.get().requestBytesMax(),
+                (int) Math.min(Integer.MAX_VALUE, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_CALL),
+                thrown -> GrpcErrors.trailersOf(thrown, apis.errors()),
+                () -> apis.responseMemory().bytes()
+                        > live.get().clientListener().responseBytesMax() / 2,
+                system.executionContext(),
+                newInflateExecutor(),
+                SystemMaterializer.get(system).materializer());
+    }
+
+    /** The thread ends when it is idle, so the executor needs no shutdown. Each call queues at most one task. */
+    private static Executor newInflateExecutor() {
+        ThreadPoolExecutor executor = new ThreadPoolExecutor(
+                1,
+                1,
+                INFLATE_THREAD_IDLE_SECONDS,
+                TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(),
+                new DefaultThreadFactory("grpc-inflate", true));
+        executor.allowCoreThreadTimeOut(true);
+        return executor;
+    }
+
+    private List<GrpcMethod> methodsOf(
+            ServiceDescription service, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
+        Function<HttpRequest, CompletionStage<HttpResponse>> filtered = clusterIdFilter.around(handler);
+        return descriptorOf(service).getMethods().stream()
+                .map(method -> methodOf(method, filtered))
+                .toList();
+    }
+
+    private GrpcMethod methodOf(MethodDescriptor method, Function<HttpRequest, CompletionStage<HttpResponse>> handler) {
+        boolean carriesRecords = RECORD_METHODS.contains(method.getName());
+        return GrpcMethod.of(method, carriesRecords, (request, connection, callEnded) -> {
+            ConnectionId connectionId = new ConnectionId(connection.remoteAddress());
+            HttpRequest identified = CallContexts.attach(request, connectionId);
+            return handler.apply(
+                    carriesRecords ? accounts.open(identified, connectionId.key(), callEnded) : identified);
         });
-        shutdown.addTask(CoordinatedShutdown.PhaseServiceRequestsDone(), "close-links", () -> nativeServer
-                .stop()
-                .completeOnTimeout(null, drainTimeout(system).toMillis(), TimeUnit.MILLISECONDS)
-                .thenApply(ended -> {
-                    nativeServer.close();
-                    return Done.getInstance();
-                }));
     }
 
-    private static boolean isCallTo(HttpRequest request, String methods) {
-        return request.getUri().path().startsWith("/" + MessageService.name + "/" + methods);
+    private static ServiceDescriptor descriptorOf(ServiceDescription service) {
+        return service.descriptor().getServices().stream()
+                .filter(candidate -> candidate.getFullName().equals(service.name()))
+                .findAny()
+                .orElseThrow();
     }
 
-    @SafeVarargs
-    @SuppressWarnings("varargs") // The callee only reads the array.
-    private static Function<HttpRequest, CompletionStage<HttpResponse>> concat(
-            Function<HttpRequest, CompletionStage<HttpResponse>>... handlers) {
-        return ServiceHandler.concatOrNotFound(handlers);
+    @Override
+    public String name() {
+        return transport.name();
+    }
+
+    @Override
+    public boolean matches(ByteBuf firstFourBytes) {
+        return transport.matches(firstFourBytes);
+    }
+
+    @Override
+    public void install(ChannelPipeline pipeline, ClientConnection connection) {
+        transport.install(pipeline, connection);
+    }
+
+    /** Sends GOAWAY before it ends the streams, so that clients do not reopen them on the same connection. */
+    @Override
+    public CompletionStage<Void> drain() {
+        CompletionStage<Void> drained = transport.drain();
+        messages.stop();
+        health.stop();
+        return drained;
     }
 }

@@ -1,21 +1,17 @@
 /**
- * The gRPC listener, with one class for each service. Protobuf types do not leave this package. Start with
- * {@code GrpcServer}. The requests of the native protocol are also handled here, because they are protobuf messages.
+ * The gRPC services, which are thin codecs over {@code broker.api}. Start with {@code GrpcServer}. The subpackage
+ * {@code transport} receives the messages and enforces the limits of HTTP/2.
  *
  * <pre>
- *  HTTP/2 ──▶ GrpcServer ──▶ FrameSizeLimiter ──▶ Akka gRPC ──▶ *GrpcService ──▶ routing.PartitionGateway
- *                                                                ├ ProduceValidator
- *                                                                └ FetchApi
+ *  transport ──▶ ClusterIdFilter ──▶ Akka gRPC's generated handler ──▶ *GrpcService ──▶ broker.api
  * </pre>
  *
- * <p>An expected failure is an {@code ApiError}, which only {@code GrpcErrors} converts to a status or to an error in a
- * stream. Any other exception is a bug: the client receives an incident id, and the details are logged.
+ * <p>An expected failure is an {@code ApiError}, which {@code GrpcErrors} converts to a status and trailers. Any other
+ * exception is a bug: the client receives an incident id, and the details are logged.
  *
- * <p>Every request is bounded: its size by {@code FrameSizeLimiter}, the bytes being received by
- * {@code RequestMemoryPool}, all pending requests by the gateway, and its duration by its deadline. Fetched data counts
- * against {@code ResponseMemoryPool} until the client has read it. Akka HTTP does not report that a client has
- * cancelled a unary call, so such a call holds its resources until it completes or times out. The end of a stream is
- * seen at once.
+ * <p>Fetched records count against {@code ResponseMemoryPool} until they have been written to the socket, or until the
+ * call ends. A cancelled unary call releases that memory at once, but its operation continues until it completes or
+ * times out.
  */
 @NullMarked
 package io.millrace.broker.listener.grpc;

@@ -16,7 +16,7 @@ import java.util.Optional;
 import scala.Option;
 
 /**
- * The mailbox of Akka's TCP selectors, which applies {@link ConnectionLimits} to the gRPC, HTTP and Artery ports.
+ * The mailbox of Akka's TCP selectors, which applies {@link ConnectionLimits} to the HTTP and Artery ports.
  *
  * <p>Akka has no public API for this. Artery accepts any number of connections, and a listener stops accepting for good
  * once it reaches {@code akka.io.tcp.max-channels}. Every accepted connection passes through this mailbox in an

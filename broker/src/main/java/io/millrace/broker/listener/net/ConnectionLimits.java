@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,7 +23,7 @@ public final class ConnectionLimits extends Setup {
     private static final long LOG_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     private final BrokerSettings settings;
-    private final Limit grpc;
+    private final ClientConnectionRegistry clients;
     private final Limit nativeClient;
     private final Limit http;
     private final Limit cluster;
@@ -36,11 +37,16 @@ public final class ConnectionLimits extends Setup {
     public ConnectionLimits(BrokerSettings settings, long descriptorsMax) {
         long total = descriptorsMax <= 0 ? Long.MAX_VALUE : descriptorsMax;
         this.settings = settings;
-        this.grpc = new Limit("millrace.client.port", total / 4);
+        this.clients = new ClientConnectionRegistry(settings.clientListener().limits(), total / 4);
         this.nativeClient = new Limit("millrace.client.native-port", total / 8);
         this.http = new Limit("millrace.http.port", total / 16);
         this.cluster = new Limit("millrace.cluster.port", total / 16);
         this.replication = new Limit("millrace.cluster.replication-port", total / 16);
+    }
+
+    /** Returns the connections of the client port, which enforce its share. */
+    public ClientConnectionRegistry clients() {
+        return clients;
     }
 
     /** Counts a new native client connection. Returns false if the caller must close it. */
@@ -56,16 +62,15 @@ public final class ConnectionLimits extends Setup {
     /** Counts a new connection to one of the ports that Akka serves. Returns false if the caller must close it. */
     boolean admitAkka(SocketChannel connection) {
         int port = connection.socket().getLocalPort();
-        if (port == settings.clientListener().address().port()) {
-            return grpc.admit(connection);
-        }
         return (port == settings.http().address().port() ? http : cluster).admit(connection);
     }
 
     /** Describes each port that is at its limit. Call it periodically, because it also releases closed connections. */
     public List<String> reached() {
-        return List.of(grpc, nativeClient, http, cluster, replication).stream()
-                .flatMap(limit -> limit.describeIfReached().stream())
+        return Stream.concat(
+                        Stream.of(clients.limitReached()),
+                        Stream.of(nativeClient, http, cluster, replication).map(Limit::describeIfReached))
+                .flatMap(Optional::stream)
                 .toList();
     }
 

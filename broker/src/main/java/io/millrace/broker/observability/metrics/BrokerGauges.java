@@ -26,7 +26,6 @@ import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
-import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -47,7 +46,6 @@ public final class BrokerGauges {
             DiskReserve diskReserve,
             DiskReport disk,
             PeerConnections peerConnections,
-            IntSupplier clientConnections,
             HealthService health,
             GroupLagCache groupLags) {}
 
@@ -94,10 +92,6 @@ public final class BrokerGauges {
         cluster();
         disk();
         health();
-        gauge(
-                "millrace.client.connections",
-                "Open client connections that use the native protocol.",
-                () -> sources.clientConnections().getAsInt());
         gauge(
                 "millrace.peer.connections",
                 "Brokers to which this broker has a direct replication connection. Replication to the "

@@ -26,6 +26,7 @@ public final class BrokerMetrics implements AutoCloseable {
     private final TopicMeters topics;
     private final RequestMeters requests;
     private final ReplicaMeters replicas;
+    private final ClientPortMeters clientPort = new ClientPortMeters(registry);
     private final Timer journalFsyncs;
     private volatile @Nullable BrokerGauges gauges;
 
@@ -55,6 +56,10 @@ public final class BrokerMetrics implements AutoCloseable {
 
     public ReplicaMeters replicas() {
         return replicas;
+    }
+
+    public ClientPortMeters clientPort() {
+        return clientPort;
     }
 
     public void recordJournalFsync(long nanos) {

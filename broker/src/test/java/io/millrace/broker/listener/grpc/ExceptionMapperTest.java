@@ -5,9 +5,7 @@ import static org.assertj.core.api.Assertions.fail;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.LoggingTestKit;
-import akka.http.scaladsl.model.http2.PeerClosedStreamException;
 import akka.japi.Function;
-import akka.stream.StreamTcpException;
 import com.typesafe.config.ConfigFactory;
 import io.grpc.Status;
 import io.millrace.broker.api.request.ExceptionMapper;
@@ -38,8 +36,7 @@ class ExceptionMapperTest {
     @Test
     void cancelledCallIsNotLoggedOrCounted() {
         LoggingTestKit.empty().withLogLevel(Level.ERROR).withOccurrences(0).expect(KIT.system(), () -> {
-            assertThat(statusOf(new PeerClosedStreamException(7, "CANCEL", 8))).isEqualTo(Status.Code.CANCELLED);
-            assertThat(statusOf(new StreamTcpException("Connection reset"))).isEqualTo(Status.Code.CANCELLED);
+            assertThat(statusOf(new CancellationException())).isEqualTo(Status.Code.CANCELLED);
             new ExceptionMapper(reason -> fail("a cancellation must not be counted"))
                     .toApiError(new CancellationException());
             return null;

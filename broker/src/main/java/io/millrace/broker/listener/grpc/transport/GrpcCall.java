@@ -8,8 +8,8 @@ import akka.japi.Pair;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
 import io.grpc.Status;
-import io.millrace.broker.api.ApiError;
-import io.millrace.broker.api.ApiException;
+import io.millrace.broker.error.ApiError;
+import io.millrace.broker.error.ApiException;
 import io.millrace.broker.listener.net.ClientConnection;
 import io.millrace.partition.net.ClientText;
 import io.millrace.partition.net.ReceiveMemoryPool;
@@ -153,7 +153,8 @@ final class GrpcCall {
             return;
         }
         // A stream may be silent between messages, and flow control may stop it while messages are queued.
-        if (receiving.method().streamsRequests() && (!receiving.deframer().hasPartialMessage() || !requests.isEmpty())) {
+        if (receiving.method().streamsRequests()
+                && (!receiving.deframer().hasPartialMessage() || !requests.isEmpty())) {
             receiveStartNanos = nowNanos;
         } else if (nowNanos - receiveStartNanos >= client.receiveTimeout().toNanos()) {
             fail(new ApiError.RequestTimedOut());

@@ -151,7 +151,8 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
                 .incrementWindowSize(
                         connection().connectionStream(),
                         GrpcConnectionHandlerBuilder.CONNECTION_WINDOW_BYTES - Http2CodecUtil.DEFAULT_WINDOW_SIZE);
-        long periodNanos = Math.min(client.receiveTimeout().toNanos(), PING_AFTER.toNanos()) / CHECKS_PER_RECEIVE_TIMEOUT;
+        long periodNanos =
+                Math.min(client.receiveTimeout().toNanos(), PING_AFTER.toNanos()) / CHECKS_PER_RECEIVE_TIMEOUT;
         deadlineChecks = added.executor()
                 .scheduleWithFixedDelay(this::checkDeadlines, periodNanos, periodNanos, TimeUnit.NANOSECONDS);
     }
@@ -251,7 +252,8 @@ final class GrpcConnectionHandler extends Http2ConnectionHandler {
                 error.error().code(),
                 Http2CodecUtil.toByteBuf(current, error),
                 current.newPromise());
-        client.close(CloseCause.PROTOCOL_ERROR, "HTTP/2 " + error.error() + ": " + ClientText.escape(error.getMessage()));
+        client.close(
+                CloseCause.PROTOCOL_ERROR, "HTTP/2 " + error.error() + ": " + ClientText.escape(error.getMessage()));
     }
 
     @Override

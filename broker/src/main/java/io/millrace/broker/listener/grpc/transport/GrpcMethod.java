@@ -2,6 +2,7 @@ package io.millrace.broker.listener.grpc.transport;
 
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
+import com.google.protobuf.Descriptors.MethodDescriptor;
 import io.millrace.broker.listener.net.ClientConnection;
 import java.util.concurrent.CompletionStage;
 
@@ -14,6 +15,11 @@ import java.util.concurrent.CompletionStage;
  *     unsent responses to the receive memory.
  */
 public record GrpcMethod(String path, boolean streamsRequests, boolean reservesResponseMemory, Handler handler) {
+    public static GrpcMethod of(MethodDescriptor method, boolean reservesResponseMemory, Handler handler) {
+        String path = "/" + method.getService().getFullName() + "/" + method.getName();
+        return new GrpcMethod(path, method.isClientStreaming(), reservesResponseMemory, handler);
+    }
+
     /** The implementation of a method. */
     @FunctionalInterface
     public interface Handler {

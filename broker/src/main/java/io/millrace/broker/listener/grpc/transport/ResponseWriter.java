@@ -129,9 +129,13 @@ final class ResponseWriter {
             return;
         }
         ClientConnection client = connection.client();
-        Duration timeout = options.responseMemoryScarce().getAsBoolean() ? client.receiveTimeout() : client.idleTimeout();
+        Duration timeout =
+                options.responseMemoryScarce().getAsBoolean() ? client.receiveTimeout() : client.idleTimeout();
         if (nowNanos - lastProgressNanos >= timeout.toNanos()) {
-            LOG.warn("Resetting a gRPC call from {}: it has read no response for {} ms", client.id(), timeout.toMillis());
+            LOG.warn(
+                    "Resetting a gRPC call from {}: it has read no response for {} ms",
+                    client.id(),
+                    timeout.toMillis());
             reset(Http2Error.ENHANCE_YOUR_CALM);
         }
     }
@@ -166,7 +170,8 @@ final class ResponseWriter {
             }
             onWritten.run();
         });
-        var unused = connection.encoder().writeData(connection.context(), stream.id(), wrap(message), 0, false, written);
+        var unused =
+                connection.encoder().writeData(connection.context(), stream.id(), wrap(message), 0, false, written);
     }
 
     private void finish(Http2Headers trailers) {
@@ -178,8 +183,9 @@ final class ResponseWriter {
             return;
         }
         markFinished();
-        Http2Headers last =
-                headersWritten ? trailers : GrpcHeaders.responseHeaders(httpStatus).add(trailers);
+        Http2Headers last = headersWritten
+                ? trailers
+                : GrpcHeaders.responseHeaders(httpStatus).add(trailers);
         ChannelPromise written = newWrite(() -> {
             if (stream.state().remoteSideOpen()) {
                 // Ask the client to stop sending (RFC 9113, section 8.1).
@@ -269,7 +275,8 @@ final class ResponseWriter {
             Subscription source = Objects.requireNonNull(demand);
             ByteString message = chunk.data();
             boolean readAhead = connection.unsentBytes().addAndGet(memoryOf(message)) <= READ_AHEAD_BYTES_MAX;
-            connection.executeLater(() -> writeMessage(message, reserved, readAhead ? () -> {} : () -> source.request(1)));
+            connection.executeLater(
+                    () -> writeMessage(message, reserved, readAhead ? () -> {} : () -> source.request(1)));
             if (readAhead) {
                 source.request(1);
             }
